@@ -1,7 +1,7 @@
 # Everything comes from the system (docs/getting-started/building.md); nothing is vendored or downloaded.
 
 # gRPC, Protobuf and Abseil become part of each program: a request passes their functions and thread-local variables
-# thousands of times, and each costs less there than in a shared library (docs/internals/optimizations.md). Sanitizers are told
+# thousands of times, and each costs less there than in a shared library (docs/internals/architecture.md). Sanitizers are told
 # to look away from shared libraries only (tests/tsan.supp).
 set(CAIRN_USE_ARCHIVES ON)
 if(CAIRN_SANITIZE OR CAIRN_FUZZERS)
@@ -34,7 +34,7 @@ if(CAIRN_SANITIZE MATCHES "thread")
   set(CAIRN_ROCKSDB RocksDB::rocksdb-shared)
 endif()
 # For programs under load: much is allocated by one thread and freed by another, which costs glibc's allocator dearly
-# (docs/internals/optimizations.md). Sanitizers bring their own.
+# (docs/internals/architecture.md). Sanitizers bring their own.
 add_library(cairn_allocator INTERFACE)
 if(CAIRN_USE_ARCHIVES)
   find_library(CAIRN_TCMALLOC libtcmalloc_minimal.a REQUIRED)

@@ -11,10 +11,12 @@ install(FILES deploy/cairnd.service DESTINATION lib/systemd/system COMPONENT pro
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs PATTERN "*.py" EXCLUDE)
 
 # The client with what its headers include and its code calls. They keep their places below a root of their own, since
-# sources name headers from the root.
+# sources name headers from the root. Headers that only its sources include stay out.
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/cairn)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/cairn)
-install(DIRECTORY kv/client DESTINATION ${headers}/kv COMPONENT client FILES_MATCHING PATTERN "*.h" PATTERN examples EXCLUDE)
+install(DIRECTORY kv/client DESTINATION ${headers}/kv COMPONENT client FILES_MATCHING PATTERN "*.h" PATTERN examples EXCLUDE
+        PATTERN checked_channel.h EXCLUDE PATTERN download.h EXCLUDE PATTERN hosts_file.h EXCLUDE
+        PATTERN queue_keys.h EXCLUDE PATTERN tls_identity.h EXCLUDE PATTERN waiting.h EXCLUDE)
 install(DIRECTORY kv/client/recipes/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT client)
 install(FILES raft/base/assert.h raft/base/rng.h raft/base/status.h DESTINATION ${headers}/raft/base COMPONENT client)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/etcd DESTINATION ${headers} COMPONENT client FILES_MATCHING PATTERN "*.h")

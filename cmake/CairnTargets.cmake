@@ -89,7 +89,7 @@ function(cairn_library name)
 endfunction()
 
 # cairn_cold(LEVEL TARGET...): for code that is not on the path of an ordinary request. -O1 compiles a third faster than
-# -O2, and -Og up to a third faster again (ADR 17).
+# -O2, and -Og up to a third faster again (docs/internals/architecture.md).
 function(cairn_cold level)
   if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_FLAGS_RELEASE MATCHES "-O2" AND NOT CAIRN_PROFILE)
     set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:${level}>)

@@ -1,5 +1,5 @@
 # The sources of a target are compiled in groups (a unity build). A source alone spends most of its time on the templates
-# that its neighbours need as well (ADR 17). So within a target, names in unnamed namespaces have to differ.
+# that its neighbours need as well (docs/internals/architecture.md). So within a target, names in unnamed namespaces have to differ.
 #
 # Sources that are named in `edited.txt` of the build folder are compiled alone, which takes seconds. `./dev` adds to it
 # whatever differs from HEAD.

@@ -11,7 +11,7 @@ cairn_layers(
 find_library(CAIRN_CRYPT crypt REQUIRED)
 
 # A library is defined in the lowest folder that has all its sources. Libraries are few, because each compiles the same
-# templates again (ADR 17).
+# templates again (docs/internals/architecture.md).
 foreach(folder tls client config telemetry api recovery etcd node)
   add_subdirectory(${folder})
 endforeach()
@@ -82,18 +82,20 @@ cairn_library(cairn_maintenance
        absl::time OpenSSL::Crypto
   PCH grpc)
 
-# Backups and etcd's files. It links no server, and neither libcurl nor libsodium.
+# Backups and etcd's files. It links no server, and no libcurl.
+pkg_check_modules(sodium REQUIRED IMPORTED_TARGET GLOBAL libsodium)
 cairn_library(cairn_backup
-  SOURCES recovery/objects/staged_file.cc recovery/objects/timed_calls.cc
+  SOURCES recovery/objects/encrypted_store.cc recovery/objects/staged_file.cc recovery/objects/timed_calls.cc
+          recovery/backup/backup_input.cc
           recovery/backup/backup_directory.cc recovery/backup/backup_format.cc recovery/backup/backup_reader.cc
           recovery/backup/backup_schedule.cc recovery/backup/backup_source.cc recovery/backup/restored_directory.cc
           etcd/format/bolt.cc etcd/format/etcd_auth.cc etcd/format/etcd_schema.cc etcd/format/etcd_snapshot.cc
           etcd/format/etcd_source.cc etcd/format/etcd_wal.cc etcd/format/export_backup.cc etcd/format/export_store.cc
-          etcd/format/import_store.cc etcd/format/restore_file.cc
+          etcd/format/import_store.cc etcd/format/backup_file.cc
           etcd/swap/agreement.cc etcd/swap/compared_data.cc etcd/swap/comparison.cc etcd/swap/etcd_log.cc etcd/swap/etcd_members.cc
           etcd/swap/etcd_release.cc etcd/swap/layout.cc etcd/swap/replay.cc
   DEPS cairn_apply cairn_config cairn_json cairn_maintenance cairn_proto_admin cairn_proto_server cairn_store cairn_telemetry
-       absl::strings absl::synchronization absl::time OpenSSL::Crypto
+       absl::strings absl::synchronization absl::time OpenSSL::Crypto PkgConfig::sodium
   PCH grpc)
 
 # The member, with the repair and the swap, which serve its ports while it is not running.

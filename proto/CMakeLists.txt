@@ -18,8 +18,8 @@ cairn_proto_library(cairn_proto_server
   DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_admin
   MESSAGES cairn/conversion.proto cairn/diagnosis.proto cairn/enrollment.proto cairn/follow.proto cairn/member_changes.proto
-           cairn/member_health.proto cairn/peer_report.proto cairn/repair.proto cairn/survey.proto cairn/usage.proto
-           health/health.proto pprof/profile.proto
+           cairn/member_health.proto cairn/peer_report.proto cairn/repair.proto cairn/survey.proto cairn/tokens.proto
+           cairn/usage.proto health/health.proto pprof/profile.proto
   DEPS cairn_proto_members cairn_proto_server)
 
 # cairnd serves and calls these services without stubs.

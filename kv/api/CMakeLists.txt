@@ -50,7 +50,7 @@ add_custom_command(
 
 cairn_library(cairn_api
   SOURCES async/completion_queue.cc async/worker.cc
-          access/access_control.cc access/access_table.cc access/phase_table.cc
+          access/access_control.cc access/access_table.cc access/audit_log.cc access/audited_keys.cc access/phase_table.cc
           backend/backend.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc backend/queue_index.cc
           backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc backend/start_timeline.cc
           rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/poller.cc rpc/server_call.cc rpc/unary_call.cc

@@ -40,7 +40,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLogin(ApplyContext& context, std:
     return RejectedResult(context, auth::LoginFailed());
   context.auth_effects.logins.push_back({.entry = {.term = context.term, .index = context.index},
                                          .secret_digest = login->secret_digest(),
-                                         .principal = std::move(principal)});
+                                         .principal = std::move(principal),
+                                         .ended_digest = login->ended_digest()});
   MessageWriter out(context.pin_bytes);
   out.Int(v1::LoggedIn::kIndexFieldNumber, static_cast<std::int64_t>(context.index.value()));
   return FinishResult(context, std::move(out));

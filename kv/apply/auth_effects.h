@@ -13,6 +13,8 @@ struct AppliedLogin {
   raft::EntryId entry;
   std::string secret_digest;
   Principal principal;
+  std::string ended_digest = {};  // Set for a logout.
+  bool skipped = false;           // Alone: a snapshot replaces entries, among which there may be logouts.
 };
 // Called by the applier, before the login's response is sent. Must not block.
 using LoginListener = std::function<void(AppliedLogin)>;

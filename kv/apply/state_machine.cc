@@ -209,6 +209,8 @@ absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> KvStateMachine::ReceiveSnaps
 }
 
 absl::Status KvStateMachine::Install(std::unique_ptr<raft::SnapshotSink> sink) {
+  if (options_.on_login)
+    options_.on_login({.entry = {}, .secret_digest = {}, .principal = {}, .skipped = true});
   CAIRN_RETURN_IF_ERROR(store_.Install(std::move(sink)));
   const std::shared_ptr<Generation> generation = store_.generation();
   writer_ = NewWriter();

@@ -79,6 +79,16 @@ std::optional<std::string_view> Rights::FirstDenied(Access access, std::string_v
   return unreadable ? unreadable : unwritable;
 }
 
+bool Rights::Has(std::string_view right) const {
+  const auto key_of = [](const Permission& permission) { return permission.key.view(); };
+  return unrestricted_ || std::ranges::any_of(user_->roles, [&](const std::string& name) {
+           const Role* const role = state_->roles.Find(name);
+           return role != nullptr &&
+                  std::ranges::any_of(std::ranges::equal_range(role->permissions, right, {}, key_of),
+                                      &SharedKey::empty, &Permission::range_end);
+         });
+}
+
 bool Rights::Allows(Access access, const KeyRange& range) const {
   const std::optional<std::string_view> denied = FirstDenied(access, range.begin);
   if (!denied) return true;

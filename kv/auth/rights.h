@@ -18,6 +18,12 @@
 
 namespace cairn::kv::auth {
 
+// A role has one of these rights if it has a permission for exactly this key. A range that covers the key
+// does not count, so no role for data has the right, and it needs no state that etcd or earlier releases
+// lack.
+inline constexpr std::string_view kBackupRight = "cairn:right:backup";
+inline constexpr std::string_view kOnCallRight = "cairn:right:on-call";
+
 // Checks the permissions of one principal in one auth state, which must outlive this object. The API and the
 // applier share these rules. Not thread-safe.
 class Rights {
@@ -28,6 +34,7 @@ class Rights {
   [[nodiscard]] bool unrestricted() const { return unrestricted_; }
   [[nodiscard]] const User* user() const { return user_; }  // Can be null only while auth is disabled.
 
+  [[nodiscard]] bool Has(std::string_view right) const;
   [[nodiscard]] bool Allows(Access access, const KeyRange& range) const;
   [[nodiscard]] bool Allows(Access access, std::string_view key, std::string_view range_end = {}) const;
   [[nodiscard]] bool Allows(const etcdserverpb::RangeRequest& request) const;

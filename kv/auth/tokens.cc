@@ -83,6 +83,21 @@ void Tokens::AddLogin(std::uint64_t index, std::string secret_digest, Principal 
           .used = now.steady});
 }
 
+std::string Tokens::SecretDigestOf(std::string_view token) {
+  return LoginIndexOf(token) == 0 ? "" : DigestOf(token.substr(0, kSecretLetters));
+}
+
+void Tokens::End(const std::string& secret_digest) {
+  const absl::MutexLock lock(&mu_);
+  if (const auto found = by_digest_.extract(secret_digest)) by_use_.erase(found.mapped());
+}
+
+void Tokens::EndAll() {
+  const absl::MutexLock lock(&mu_);
+  by_digest_.clear();
+  by_use_.clear();
+}
+
 void Tokens::Insert(Entry entry) {
   while (!by_use_.empty() && (by_use_.size() >= kCapacity || entry.used - by_use_.front().used > ttl_)) {
     by_digest_.erase(by_use_.front().digest);
@@ -109,7 +124,7 @@ std::optional<Principal> Tokens::Lookup(const std::string& digest, std::uint64_t
 std::optional<Principal> Tokens::Find(std::string_view token, const State& state, Time now) {
   // Simple tokens are accepted in JWT mode too, so that a cluster can switch member by member.
   if (const std::uint64_t index = LoginIndexOf(token); index != 0)
-    return Lookup(DigestOf(token.substr(0, kSecretLetters)), index, state, now);
+    return Lookup(SecretDigestOf(token), index, state, now);
   if (!jwt_) return std::nullopt;
   std::string digest = DigestOf(token);
   if (std::optional<Principal> cached = Lookup(digest, 0, state, now)) return cached;

@@ -47,6 +47,10 @@ class Tokens {
   static std::string SimpleToken(std::string_view secret, std::uint64_t index);
 
   void AddLogin(std::uint64_t index, std::string secret_digest, Principal principal, Time now);
+  // The digest of a simple token's secret; empty for any other token.
+  static std::string SecretDigestOf(std::string_view token);
+  void End(const std::string& secret_digest);
+  void EndAll();  // JWTs stay valid.
 
   std::optional<Principal> Find(std::string_view token, const State& state, Time now);
   // Whether `token` is a simple token whose login this member may still have to apply.

@@ -1,6 +1,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/client/auth.h"
@@ -30,6 +33,23 @@ class Client {
         maintenance_(caller_),
         cluster_(caller_),
         auth_(caller_) {}
+
+  // Reads one key, linearizably. There is no value if the key does not exist.
+  absl::StatusOr<std::optional<std::string>> Get(std::string key, const CallOptions& options = {}) {
+    pb::RangeRequest request;
+    request.set_key(std::move(key));
+    absl::StatusOr<pb::RangeResponse> response = kv_.Get(request, options);
+    if (!response.ok()) return response.status();
+    if (response->kvs().empty()) return std::nullopt;
+    return std::move(*response->mutable_kvs(0)->mutable_value());
+  }
+  // After an error, OutcomeOf() reports whether the value may have been written.
+  absl::StatusOr<pb::PutResponse> Put(std::string key, std::string value, const CallOptions& options = {}) {
+    pb::PutRequest request;
+    request.set_key(std::move(key));
+    request.set_value(std::move(value));
+    return kv_.Put(request, options);
+  }
 
   Kv& kv() { return kv_; }
   Lease& lease() { return lease_; }

@@ -9,6 +9,7 @@
 
 #include "kv/client/endpoints.h"
 #include "kv/client/failure.h"
+#include "kv/client/tls_identity.h"
 #include "kv/tls/path.h"
 #include "kv/tls/probe.h"
 #include "raft/base/status.h"
@@ -66,8 +67,9 @@ std::string WhyClientIsRejected(const X509& own, const tls::ProbeResult& probe) 
 // Empty if the probe shows nothing.
 std::string ProbeForCause(const Endpoint& endpoint) {
   const auto deadline = std::chrono::steady_clock::now() + kDiagnosisTimeout;
-  const std::optional<const tls::Identity*> identity = IdentityOf(endpoint.tls);
-  const tls::ProbeResult probe = tls::ProbeWithTls(endpoint.target, identity.value_or(nullptr), deadline);
+  const auto identity = IdentityOf(endpoint.tls);
+  const tls::ProbeResult probe =
+      tls::ProbeWithTls(endpoint.target, identity.value_or(nullptr).get(), deadline);
   if (endpoint.tls == nullptr) {
     if (probe.speaks_tls) return kServerNeedsTls;
     return tls::GoesAwayInPlaintext(endpoint.target, deadline) ? kNotServingYet : "";

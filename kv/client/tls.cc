@@ -1,7 +1,13 @@
 #include "kv/client/tls.h"
 
 #include <fmt/format.h>
+#include <openssl/err.h>
 
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <mutex>
+#include <optional>
 #include <string_view>
 
 #include "kv/client/tls_identity.h"
@@ -14,25 +20,13 @@
 namespace cairn::kv::client {
 namespace {
 
-absl::StatusOr<tls::ServerCheck> LoadServerCheck(const TlsOptions& options) {
-  std::shared_ptr<const tls::TrustStore> store;  // Null: the system's.
-  if (!options.ca_file.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(const std::string pem, tls::ReadTlsFile(options.ca_file));
-    absl::StatusOr<tls::Certificates> authorities = tls::ParseCertificates(pem);
-    if (!authorities.ok()) return Annotate(authorities.status(), options.ca_file);
-    store = std::make_shared<const tls::TrustStore>(*std::move(authorities));
-  }
-  return tls::ServerCheck([store, skip = options.insecure_skip_verify, name = options.server_name](
-                              const std::string& host, const std::string& chain_pem) -> absl::Status {
-    if (skip) return absl::OkStatus();
-    CAIRN_ASSIGN_OR_RETURN(const tls::Certificates chain, tls::ParseCertificates(chain_pem));
-    const tls::TrustStore& trust = store != nullptr ? *store : tls::TrustStore::System();
-    const tls::TrustVerdict verdict =
-        trust.VerifyServer(tls::AsPresented(chain), name.empty() ? host : name, tls::VerifyMode::kHandshake);
-    if (!verdict.rejection) return absl::OkStatus();
-    return absl::PermissionDeniedError(
-        fmt::format("the server's {}", MessageOf(verdict.rejection->ToStatus(*chain.front()))));
-  });
+// Null: the system's.
+absl::StatusOr<std::shared_ptr<const tls::TrustStore>> LoadAuthorities(const TlsOptions& options) {
+  if (options.ca_file.empty()) return std::shared_ptr<const tls::TrustStore>();
+  CAIRN_ASSIGN_OR_RETURN(const std::string pem, tls::ReadTlsFile(options.ca_file));
+  absl::StatusOr<tls::Certificates> authorities = tls::ParseCertificates(pem);
+  if (!authorities.ok()) return Annotate(authorities.status(), options.ca_file);
+  return std::make_shared<const tls::TrustStore>(*std::move(authorities));
 }
 
 absl::StatusOr<std::shared_ptr<const tls::Identity>> LoadClientIdentity(const TlsOptions& options) {
@@ -49,22 +43,82 @@ absl::StatusOr<std::shared_ptr<const tls::Identity>> LoadClientIdentity(const Tl
   return std::make_shared<const tls::Identity>(std::move(identity));
 }
 
+// The last usable contents of the files. Thread-safe.
+class ClientTlsFiles {
+ public:
+  struct Contents {
+    std::shared_ptr<const tls::Identity> identity;
+    std::shared_ptr<const tls::TrustStore> authorities;
+  };
+
+  explicit ClientTlsFiles(TlsOptions options) : options_(std::move(options)) {}
+
+  absl::Status LoadIfChanged() {
+    const std::lock_guard lock(mutex_);
+    const Times times = {TimeOf(options_.ca_file), TimeOf(options_.cert_file), TimeOf(options_.key_file)};
+    // A pipe can be read only once.
+    if (times_ && (times == *times_ || std::ranges::count(times, std::optional<Time>()) > 0))
+      return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(auto identity, LoadClientIdentity(options_));
+    CAIRN_ASSIGN_OR_RETURN(auto authorities, LoadAuthorities(options_));
+    contents_ = {.identity = std::move(identity), .authorities = std::move(authorities)};
+    times_ = times;
+    return absl::OkStatus();
+  }
+
+  Contents Current() {
+    LoadIfChanged().IgnoreError();  // A renewal replaces one file after the other.
+    ERR_clear_error();              // The handshake on this thread would take the error for its own.
+    const std::lock_guard lock(mutex_);
+    return contents_;
+  }
+
+  absl::Status CheckServer(const std::string& host, const std::string& chain_pem) {
+    if (options_.insecure_skip_verify) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(const tls::Certificates chain, tls::ParseCertificates(chain_pem));
+    const std::shared_ptr<const tls::TrustStore> own = Current().authorities;
+    const tls::TrustVerdict verdict =
+        (own != nullptr ? *own : tls::TrustStore::System())
+            .VerifyServer(tls::AsPresented(chain), options_.server_name.empty() ? host : options_.server_name,
+                          tls::VerifyMode::kHandshake);
+    if (!verdict.rejection) return absl::OkStatus();
+    return absl::PermissionDeniedError(
+        fmt::format("the server's {}", MessageOf(verdict.rejection->ToStatus(*chain.front()))));
+  }
+
+ private:
+  using Time = std::filesystem::file_time_type;
+  using Times = std::array<std::optional<Time>, 3>;
+
+  // Nothing unless `path` is empty or a regular file.
+  static std::optional<Time> TimeOf(const std::string& path) {
+    std::error_code error;
+    if (!path.empty() && !std::filesystem::is_regular_file(path, error)) return std::nullopt;
+    return std::filesystem::last_write_time(path, error);
+  }
+
+  const TlsOptions options_;
+  std::mutex mutex_;
+  std::optional<Times> times_;  // Of `contents_`.
+  Contents contents_;
+};
+
 }  // namespace
 
 absl::StatusOr<TlsCredentials> LoadTls(const TlsOptions& options) {
-  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const tls::Identity> identity, LoadClientIdentity(options));
-  CAIRN_ASSIGN_OR_RETURN(tls::ServerCheck check, LoadServerCheck(options));
-  CAIRN_ASSIGN_OR_RETURN(const std::string carrier, tls::MakeProtocolCarrier({}));
-  const tls::KeyPair own = identity != nullptr ? identity->ToKeyPair() : tls::KeyPair();
+  const auto files = std::make_shared<ClientTlsFiles>(options);
+  CAIRN_RETURN_IF_ERROR(files->LoadIfChanged());
+  const auto identity =
+      std::make_shared<const tls::IdentitySource>([files] { return files->Current().identity; });
+  // gRPC keeps the check for as long as a channel can dial, and so keeps `identity` alive.
+  tls::ServerCheck check = [files, identity](const std::string& host, const std::string& chain_pem) {
+    return files->CheckServer(host, chain_pem);
+  };
+  CAIRN_ASSIGN_OR_RETURN(const std::string carrier, tls::MakeProtocolCarrier({}, identity));
   CAIRN_ASSIGN_OR_RETURN(TlsCredentials credentials,
-                         WithIdentity(tls::MakeDialCredentials(own, carrier, check), std::move(identity)));
+                         WithIdentity(tls::MakeDialCredentials({}, carrier, check), *identity));
   if (auto* const loaded = std::get_deleter<LoadedTls>(credentials)) loaded->check_server = std::move(check);
   return credentials;
-}
-
-std::optional<const tls::Identity*> IdentityOf(const TlsCredentials& credentials) {
-  const LoadedTls* const loaded = std::get_deleter<LoadedTls>(credentials);
-  return loaded != nullptr ? std::optional(loaded->identity.get()) : std::nullopt;
 }
 
 }  // namespace cairn::kv::client

@@ -4,12 +4,7 @@
 #include <grpcpp/security/credentials.h>
 
 #include <memory>
-#include <optional>
 #include <string>
-
-namespace cairn::kv::tls {
-struct Identity;
-}
 
 namespace cairn::kv::client {
 
@@ -27,11 +22,9 @@ struct TlsOptions {
 // Shared by the endpoints and channels that use them; null: no TLS.
 using TlsCredentials = std::shared_ptr<grpc::ChannelCredentials>;
 
-// Reads and validates the files, once; the result goes to ParseEndpoints() and is never null. InvalidArgument
-// names the file that cannot be used. Servers are verified by the rules of etcd's Go client.
+// Reads and validates the files; the result goes to ParseEndpoints() and is never null. InvalidArgument names
+// the file that cannot be used. Servers are verified by the rules of etcd's Go client. A new connection uses
+// files that have changed since, or the last usable ones while they are incomplete.
 absl::StatusOr<TlsCredentials> LoadTls(const TlsOptions& options);
-
-// For the library's own use: the client certificate, or null. Nothing unless LoadTls() made `credentials`.
-std::optional<const tls::Identity*> IdentityOf(const TlsCredentials& credentials);
 
 }  // namespace cairn::kv::client

@@ -130,11 +130,12 @@ absl::Status ApplyRestoreFlags(const FlagValues& flags, Settings& settings) {
   RestoreSettings restore{.source = flags.Text("restore-from", ""),
                           .key_file = flags.Text("restore-key-file", ""),
                           .history = flags.Text("restore-history", "")};
-  CAIRN_RETURN_IF_ERROR(restore.is_archive()
-                            ? Annotate(ParseObjectUrl(restore.source).status(), "--restore-from")
-                            : RejectAnyOf(flags, {"restore-to", "restore-history", "restore-key-file"},
-                                          "an archive's URL in --restore-from"));
-  if (restore.source.empty()) return RejectAnyOf(flags, {"restore-bump-revision"}, "--restore-from");
+  CAIRN_RETURN_IF_ERROR(
+      restore.is_archive()
+          ? Annotate(ParseObjectUrl(restore.source).status(), "--restore-from")
+          : RejectAnyOf(flags, {"restore-to", "restore-history"}, "an archive's URL in --restore-from"));
+  if (restore.source.empty())
+    return RejectAnyOf(flags, {"restore-bump-revision", "restore-key-file"}, "--restore-from");
   if (settings.follow) return absl::InvalidArgumentError("give either --restore-from or --follow-etcd");
   if (flags.Has("restore-to")) {
     restore.to = flags.Text("restore-to", "");

@@ -8,6 +8,7 @@ namespace cairn::kv {
 
 enum class FlagKind : std::uint8_t {
   kText,
+  kList,           // Comma-separated. A repeated flag adds to it, and an empty value means `*`.
   kNumber,         // A signed integer.
   kDuration,       // In Go's syntax: 10m, 1.5s, 300ms.
   kSwitch,         // Needs no value; --flag=false turns it off.

@@ -202,8 +202,12 @@ class FlagParser {
       if (!given) return absl::InvalidArgumentError(fmt::format("--{} needs a value", name));
       std::string value(*given);
       if (!scanner.has_inline_value()) NoteSwallowedFlag(value, name);
-      if (result_.Text(flag->name, value) != value)
+      if (flag->kind == FlagKind::kList) {
+        if (value.empty()) value = "*";
+        if (result_.Has(flag->name)) value.insert(0, result_.Text(flag->name, "") + ",");
+      } else if (result_.Text(flag->name, value) != value) {
         result_.notices_.push_back(fmt::format("--{} is repeated; the last value counts", flag->name));
+      }
       CAIRN_RETURN_IF_ERROR(Set(*flag, std::move(value), fmt::format("--{}", flag->name)));
     }
     return absl::OkStatus();
@@ -363,6 +367,7 @@ class FlagParser {
         break;
       case FlagKind::kRejected:
       case FlagKind::kText:
+      case FlagKind::kList:
       case FlagKind::kSwitch:
       case FlagKind::kAlias:  // ResolveAliases() validates it as the target flag.
         break;

@@ -33,6 +33,7 @@ constexpr auto kSecurityFlags = std::to_array<CriticalFlag>({
     {"archive-key-file", {"archivekey"}},
     {"host-whitelist", {"hostwhitelist"}},
     {"audit-log", {"auditlog"}},
+    {"audit-prefix", {"auditprefix"}},
 });
 
 constexpr CriticalFlag kDataDirectory = {"data-dir", {"datadir", "datapath"}};

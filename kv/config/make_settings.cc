@@ -344,18 +344,19 @@ absl::Status ApplyAtLeastOneSecond(const FlagValues& flags, std::string_view fla
 }
 
 absl::Status ApplyArchiveFlags(const FlagValues& flags, Settings& settings) {
-  if (!flags.Has("archive")) {
-    for (const std::string_view flag : {"archive-retention", "archive-key-file"}) {
-      if (flags.Has(flag)) return InvalidSetting("--{} needs --archive", flag);
-    }
-    return absl::OkStatus();
+  settings.archive_key_file = flags.Text("archive-key-file", "");
+  if (!settings.archive_key_file.empty()) {
+    if (!flags.Has("archive") && !flags.Has("backup-dir"))
+      return InvalidSetting("--archive-key-file needs --archive or --backup-dir");
+    CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("archive-key-file", settings.archive_key_file, settings));
   }
-  ArchiveSettings archive{.url = flags.Text("archive", ""), .key_file = flags.Text("archive-key-file", "")};
+  if (!flags.Has("archive"))
+    return flags.Has("archive-retention") ? InvalidSetting("--archive-retention needs --archive")
+                                          : absl::OkStatus();
+  ArchiveSettings archive{.url = flags.Text("archive", "")};
   const absl::StatusOr<ObjectUrl> url = ParseObjectUrl(archive.url);
   if (!url.ok()) return Annotate(url.status(), "--archive");
   if (url->bucket.empty()) CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("archive", url->path, settings));
-  if (!archive.key_file.empty())
-    CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("archive-key-file", archive.key_file, settings));
   CAIRN_RETURN_IF_ERROR(ApplyAtLeastOneSecond(flags, "archive-retention", archive.retention));
   CAIRN_RETURN_IF_ERROR(ApplyAtLeastOneSecond(flags, "backup-interval", archive.base_interval));
   settings.archive = std::move(archive);

@@ -48,7 +48,6 @@ absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings) {
   auth.identify_by_certificate = flags.Switch("client-cert-auth");
   auth.anonymous_member_list = flags.Switch("anonymous-member-list");
   auth.anonymous_lease_renewal = flags.Switch("anonymous-lease-renewal");
-  auth.audit_log_file = flags.Text("audit-log", "");
   settings.root_password_file = flags.Text("root-password-file", "");
   const std::int64_t cost = flags.Number("bcrypt-cost", auth.bcrypt_cost);
   if (cost >= 4 && cost <= 31) {

@@ -29,7 +29,8 @@ struct AuthOptions {
   bool identify_by_certificate = false;
   bool anonymous_member_list = false;
   bool anonymous_lease_renewal = false;
-  std::string audit_log_file = {};  // Empty: none.
+  std::vector<std::string> audit_outputs = {};   // As LogSettings::outputs. Empty: there is no audit log.
+  std::vector<std::string> audit_prefixes = {};  // Sorted.
 };
 
 inline constexpr std::uint32_t kSampleAll = 1'000'000;
@@ -72,7 +73,6 @@ struct BackupSettings {
 
 struct ArchiveSettings {
   std::string url;
-  std::string key_file;  // Empty: not encrypted.
   std::chrono::milliseconds retention = std::chrono::hours(168);
   std::chrono::milliseconds base_interval = std::chrono::hours(24);  // --backup-interval, if it is set.
 };
@@ -176,6 +176,7 @@ struct Settings {
   std::optional<int> cores;                   // Unset: detected.
   std::optional<BackupSettings> backup;
   std::optional<ArchiveSettings> archive;
+  std::string archive_key_file;  // Encrypts both. Empty: neither is encrypted.
   std::optional<FollowSettings> follow;
 
   TraceOptions trace;

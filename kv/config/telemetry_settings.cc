@@ -8,7 +8,9 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <set>
 
+#include "kv/config/urls.h"
 #include "kv/config/yaml_document.h"
 
 namespace cairn::kv {
@@ -25,6 +27,16 @@ std::vector<std::string> LogOutputsOf(const std::string& list) {
   }
   if (outputs.empty()) outputs.emplace_back("stderr");
   return outputs;
+}
+
+void ApplyAuditFlags(const FlagValues& flags, AuthOptions& auth) {
+  std::set<std::string> prefixes;
+  // Only a prefix is meant by `/app/*`, and taking the star literally would record nothing.
+  for (const std::string& prefix : SplitAtCommas(flags.Text("audit-prefix", "")))
+    prefixes.emplace(absl::StripSuffix(prefix, "*"));
+  auth.audit_prefixes.assign(prefixes.begin(), prefixes.end());
+  const std::string outputs = flags.Text("audit-log", "");
+  if (!outputs.empty() || !prefixes.empty()) auth.audit_outputs = LogOutputsOf(outputs);
 }
 
 absl::Status ApplyLogRotation(const std::string& json, Settings& settings) {
@@ -97,6 +109,7 @@ absl::Status ApplyLogFlags(const FlagValues& flags, Settings& settings) {
   log.format = format == "json" ? LogFormat::kJson : LogFormat::kText;
 
   log.outputs = LogOutputsOf(flags.Text("log-outputs", ""));
+  ApplyAuditFlags(flags, settings.auth);
   if (!flags.Switch("enable-log-rotation")) return absl::OkStatus();
   return ApplyLogRotation(flags.Text("log-rotation-config-json", "{}"), settings);
 }

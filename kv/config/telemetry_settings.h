@@ -7,7 +7,7 @@
 
 namespace cairn::kv {
 
-// Fills in `settings.log` from the logging flags.
+// Applies the flags of the log and of the audit log.
 absl::Status ApplyLogFlags(const FlagValues& flags, Settings& settings);
 
 // Applies the flags for traces, slow requests and profiles.

@@ -7,8 +7,8 @@
 
 namespace cairn::kv {
 
-// Decides when time counts against leases and sessions, and when an idle leader records it (ADR 8). It lasts
-// for one term. Not thread-safe.
+// Decides when time counts against leases and sessions, and when an idle leader records it
+// (docs/internals/leases.md). It lasts for one term. Not thread-safe.
 class LeaseClock {
  public:
   using Turn = raft::LeaderService::Turn;

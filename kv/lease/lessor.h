@@ -27,8 +27,8 @@ struct LessorOptions {
   std::function<SpaceClaim(LeaseId)> claim_space = [](LeaseId /*id*/) { return nullptr; };
 };
 
-// Keeps the leases and sessions on the leader (ADR 8). It alone renews and expires, within the replica's
-// turns, so no expiry can contradict a promise or reach the log of another leader.
+// Keeps the leases and sessions on the leader (docs/internals/leases.md). It alone renews and expires, within
+// the replica's turns, so no expiry can contradict a promise or reach the log of another leader.
 class Lessor final : public raft::LeaderService {
  public:
   explicit Lessor(LessorOptions options) : options_(std::move(options)) {}

@@ -41,7 +41,8 @@ struct AppliedRenewal {
   std::optional<std::chrono::milliseconds> age = {};  // Of the TTL. Empty: as old as the proposal.
 };
 
-// Renews leases at the leader's Lessor for a member's clients, and decides what they may be told (ADR 8).
+// Renews leases at the leader's Lessor for a member's clients, and decides what they may be told
+// (docs/internals/leases.md).
 //
 // A client counts a TTL from the arrival of the response. So a promise is counted from the moment at which
 // this member asked, and every delay on the way shortens it. A client reads a TTL of 0 as "gone", so a

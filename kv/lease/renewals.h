@@ -18,7 +18,7 @@ namespace v1 {
 class LeaseCallResponse;
 }
 
-// Responds to the LeasePromises of all members, for one term of a leader (ADR 8).
+// Responds to the LeasePromises of all members, for one term of a leader (docs/internals/leases.md).
 //
 // A renewal that the slack covers gets its response at once, and is logged with others a moment later. Any
 // other waits for its commit while that is quick, and then gets the time that is certain without it. Not

@@ -6,7 +6,8 @@
 
 #include "kv/lease/lease_table.h"
 
-// The times on which the leader that promises and the leader that expires must agree (ADR 8).
+// The times on which the leader that promises and the leader that expires must agree
+// (docs/internals/leases.md).
 namespace cairn::kv {
 
 // A lease expires this long after its end. A response that is no older than this can carry the whole TTL,

@@ -18,7 +18,7 @@ namespace cairn::kv {
 
 // Publishes this member's name, client URLs and incarnation, by proposing a command until it is applied
 // locally. If the cluster is new or comes from an earlier release, it first raises the cluster version
-// (docs/adr/0022-cluster-version.md). Step() is called from one thread; proposal callbacks run on others.
+// (docs/internals/membership.md). Step() is called from one thread; proposal callbacks run on others.
 class Publisher {
  public:
   struct State {

@@ -57,7 +57,7 @@ struct Alarms {
 
   [[nodiscard]] bool Has(AlarmType type) const;
   // Whether no majority of voters has free space. Puts are then rejected, because full disks would cost the
-  // cluster its quorum (docs/adr/0011-space.md).
+  // cluster its quorum (docs/internals/space.md).
   [[nodiscard]] bool DisksAreLow(const raft::MemberConfig& config) const;
 
   friend bool operator==(const Alarms&, const Alarms&) = default;

@@ -4,7 +4,7 @@
 
 namespace cairn::kv {
 
-// Determines the command kinds and formats that a cluster may use (docs/adr/0022-cluster-version.md).
+// Determines the command kinds and formats that a cluster may use (docs/internals/membership.md).
 using ClusterVersion = std::uint32_t;
 
 // Every cluster runs at the newest. A log begins at the first, and its entries are applied by the rules of

@@ -15,7 +15,7 @@
 
 #include "kv/model/revision.h"
 
-// Quotas for key prefixes (docs/adr/0042-prefix-quotas.md). All releases must agree on these constants.
+// Quotas for key prefixes (docs/internals/space.md). All releases must agree on these constants.
 namespace cairn::kv {
 
 inline constexpr std::size_t kMaxQuotas = 5000;

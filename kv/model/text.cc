@@ -53,6 +53,8 @@ std::string EscapeInvalidUtf8(std::string_view text) {
 }
 
 std::string JsonString(std::string_view text) {
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  if (std::ranges::all_of(text, is_plain)) return std::string(1, '"').append(text).append(1, '"');
   const std::string quotable = absl::StrReplaceAll(EscapeInvalidUtf8(text), {{"\\", "\\\\"}, {"\"", "\\\""}});
   return fmt::format("\"{}\"", EscapeUnprintable(quotable));
 }

@@ -256,7 +256,7 @@ absl::Status RunningNode::MakeParts() {
   parts_.push_back(MakePrefixQuotaRecount(context));
   parts_.push_back(MakePrefixQuotaReports(context));
   parts_.push_back(MakeRepair(context, repairs_));
-  parts_.push_back(MakeBackups(context));
+  parts_.push_back(MakeBackups(context, archive_));
   return absl::OkStatus();
 }
 

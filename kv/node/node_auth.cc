@@ -25,8 +25,8 @@ absl::Status NodeAuth::Open(const Settings& settings) {
     jwt = *std::move(opened);
   }
   tokens_ = std::make_unique<auth::Tokens>(options_.token_ttl, std::move(jwt));
-  if (options_.audit_log_file.empty()) return absl::OkStatus();
-  absl::StatusOr<std::unique_ptr<api::AuditLog>> log = api::AuditLog::Open(options_.audit_log_file);
+  if (options_.audit_outputs.empty()) return absl::OkStatus();
+  auto log = api::AuditLog::Open({.outputs = options_.audit_outputs, .prefixes = options_.audit_prefixes});
   if (!log.ok()) return Annotate(log.status(), "--audit-log");
   audit_log_ = *std::move(log);
   return absl::OkStatus();
@@ -34,7 +34,9 @@ absl::Status NodeAuth::Open(const Settings& settings) {
 
 LoginListener NodeAuth::login_listener() {
   return [this](AppliedLogin login) {
+    if (login.skipped) return tokens_->EndAll();
     if (raft::AtLeastAsUpToDate(replayed_, login.entry)) return;
+    if (!login.ended_digest.empty()) return tokens_->End(login.ended_digest);
     tokens_->AddLogin(login.entry.index.value(), std::move(login.secret_digest), std::move(login.principal),
                       auth::Tokens::Time::Now());
   };

@@ -27,6 +27,8 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
                                       const DirectoryOwner& identity) {
   raft::ReplicaOptions options;
   MemoryBudgets(settings, resources).Fit(options);
+  for (std::uint64_t* const bytes : {&options.snapshot_bytes, &options.max_log_bytes})
+    *bytes = *bytes * resources.flush_permille / 1000;
   options.core.self = identity.member;
   options.core.seed = RandomNonZero();
   options.core.heartbeat_ticks = static_cast<int>(settings.heartbeat_interval / kTick);
@@ -128,6 +130,7 @@ ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& reso
 DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources) {
   DatabaseOptions options;
   MemoryBudgets(settings, resources).Fit(options);
+  options.store.flush_permille = resources.flush_permille;
   if (settings.disk_low_bytes) {
     options.store.scratch_reserve_bytes =
         std::max(2 * *settings.disk_low_bytes, options.store.scratch_reserve_bytes / 4);

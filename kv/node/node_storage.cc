@@ -250,6 +250,7 @@ void DescribePlatform(cairn::v1::MemberDetails& details) {
         std::getenv(name);  // NOLINT(concurrency-mt-unsafe): set only before threads run.
     return std::string(value == nullptr ? "" : value);
   };
+  details.set_launcher_directory(variable("CAIRN_CLUSTER_DIR"));
   details.set_node(variable("CAIRN_NODE"));
   details.set_zone(variable("CAIRN_ZONE"));
   if (!variable("KUBERNETES_SERVICE_HOST").empty()) {

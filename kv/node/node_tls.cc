@@ -61,7 +61,7 @@ namespace {
 constexpr std::chrono::milliseconds kReloadInterval{500};
 constexpr std::chrono::hours kExpiryWarningInterval{12};
 
-bool ExpiresSoon(std::time_t expiry) { return absl::FromTimeT(expiry) - absl::Now() < absl::Hours(30 * 24); }
+bool ExpiresSoon(const tls::Expiry& expiry) { return absl::FromTimeT(expiry.warning) < absl::Now(); }
 
 // Empty if the file is unusable, which opening the port reports.
 tls::Certificates AuthoritiesOf(const std::optional<tls::Policy>& policy) {
@@ -145,7 +145,7 @@ void WarnOfExpiry(const tls::CredentialsSource* source) {
   const std::shared_ptr<const tls::Credentials> current = source->current();
   for (const auto& [file, expiry] : current->expiries()) {
     if (!ExpiresSoon(expiry)) continue;
-    const absl::Time at = absl::FromTimeT(expiry);
+    const absl::Time at = absl::FromTimeT(expiry.end);
     LogWarning(
         at < absl::Now() ? "a certificate has expired; replace it" : "a certificate expires soon; replace it",
         {{"port", source->port()}, {"file", file}, {"expiry", absl::FormatTime(at, absl::UTCTimeZone())}});

@@ -1,8 +1,7 @@
 find_package(CURL 7.88 REQUIRED)
 find_package(pugixml CONFIG REQUIRED)
-pkg_check_modules(sodium REQUIRED IMPORTED_TARGET GLOBAL libsodium)
 cairn_library(cairn_archive
-  SOURCES objects/directory_store.cc objects/encrypted_store.cc objects/object_store.cc objects/open_store.cc
+  SOURCES objects/directory_store.cc objects/object_store.cc objects/open_store.cc
           objects/read_ahead.cc
           objects/s3/aws_config.cc objects/s3/aws_credentials.cc objects/s3/aws_responses.cc objects/s3/aws_signature.cc
           objects/s3/http_client.cc objects/s3/s3_store.cc
@@ -11,5 +10,6 @@ cairn_library(cairn_archive
           archive/restore.cc archive/rows.cc archive/segment_reader.cc archive/target.cc archive/uploader.cc archive/verify.cc
   DEPS cairn_backup cairn_proto_server absl::cleanup
   PCH grpc)
-target_link_libraries(cairn_archive PRIVATE CURL::libcurl OpenSSL::Crypto PkgConfig::sodium cairn_json
+target_include_directories(cairn_archive SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
+target_link_libraries(cairn_archive PRIVATE ${CMAKE_DL_LIBS} OpenSSL::Crypto cairn_json
                       pugixml::pugixml)

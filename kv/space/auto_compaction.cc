@@ -67,7 +67,7 @@ void CompactionSchedule::AddSample(Revision current) {
   if (samples_.size() > max_samples_) samples_.pop_front();
 }
 
-void AutoCompaction::Step(std::chrono::steady_clock::time_point now) {
+std::optional<Revision> AutoCompaction::Step(std::chrono::steady_clock::time_point now) {
   bool waiting = false;
   std::optional<Revision> compacted;
   {
@@ -79,6 +79,7 @@ void AutoCompaction::Step(std::chrono::steady_clock::time_point now) {
   const bool may_propose = !waiting && group_.status().is_leader() && !(is_suspended_ && is_suspended_());
   const std::optional<Revision> target = schedule_.Step(now, current_(), may_propose);
   if (target) Propose(*target);
+  return compacted;
 }
 
 void AutoCompaction::Propose(Revision revision) {

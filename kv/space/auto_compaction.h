@@ -71,8 +71,8 @@ class AutoCompaction {
         schedule_(retention, start, std::move(find_by_age)),
         progress_(std::make_shared<Progress>()) {}
 
-  // To be called a few times a second.
-  void Step(std::chrono::steady_clock::time_point now);
+  // To be called a few times a second. Returns the revision of a compaction that has completed since.
+  std::optional<Revision> Step(std::chrono::steady_clock::time_point now);
 
  private:
   // Shared with the proposal's callback, which may outlive this object.

@@ -16,9 +16,9 @@
 
 namespace cairn::kv {
 
-// Claims the space for deleting the keys of expiring leases (ADR 11). The leader asks within the replica's
-// turns, which must not read the store. So on a tight disk a lease waits until Step() has found its price.
-// Thread-safe.
+// Claims the space for deleting the keys of expiring leases (docs/internals/space.md). The leader asks within
+// the replica's turns, which must not read the store. So on a tight disk a lease waits until Step() has found
+// its price. Thread-safe.
 class ExpiryClaims {
  public:
   // `account` outlives it and its claims.

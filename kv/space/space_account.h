@@ -17,9 +17,9 @@
 
 namespace cairn::kv {
 
-// Decides whether the bytes of a request fit on the cluster's disks, before it is proposed (ADR 11). It holds
-// the last measurement of this member's disk, the other members' reports, and the claims of the requests that
-// those figures lack so far. Thread-safe.
+// Decides whether the bytes of a request fit on the cluster's disks, before it is proposed
+// (docs/internals/space.md). It holds the last measurement of this member's disk, the other members' reports,
+// and the claims of the requests that those figures lack so far. Thread-safe.
 class SpaceAccount {
  public:
   static constexpr std::uint64_t kUnlimited = UINT64_MAX;

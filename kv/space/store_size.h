@@ -18,7 +18,8 @@ struct SpaceInUse {
   bool has_quota = false;          // Of the store, or of a prefix.
   bool any_disk_is_low = false;    // Of any member.
 };
-// Whether the default retention applies. Until then all history is kept, as on etcd (ADR 11).
+// Whether the default retention applies. Until then all history is kept, as on etcd
+// (docs/internals/space.md).
 [[nodiscard]] bool NeedsSpaceOfHistory(const SpaceInUse& space);
 
 // The size that counts against --quota-backend-bytes. Not thread-safe.

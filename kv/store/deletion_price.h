@@ -9,7 +9,7 @@
 #include "kv/store/reader.h"
 #include "kv/store/view.h"
 
-// What deletions take on the disk before a compaction frees anything (ADR 11).
+// What deletions take on the disk before a compaction frees anything (docs/internals/space.md).
 namespace cairn::kv {
 
 // As the methods of Reader with these names.

@@ -19,7 +19,7 @@
 #include "raft/base/types.h"
 
 // The state digest: a 64-bit checksum that is equal on all members with the same state
-// (docs/adr/0013-state-digest.md). Raise kDigestVersion when its inputs change; digests of different versions
+// (docs/internals/integrity.md). Raise kDigestVersion when its inputs change; digests of different versions
 // are not compared.
 namespace cairn::kv {
 

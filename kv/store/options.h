@@ -27,9 +27,10 @@ struct StoreOptions {
   std::size_t memtable_bytes = 32 << 20;         // For `revisions`; other column families get a fraction.
   std::size_t key_index_bytes = 48 << 20;        // The active key table is frozen at this size,
   std::size_t key_index_tail_bytes = 128 << 20;  // or at this size of its records, which a restart reads.
-  std::size_t key_index_frozen_max = 2;          // With more frozen tables, the applier blocks.
-  std::size_t record_cache_bytes = 48 << 20;     // In addition to the block cache.
-  std::size_t ingest_bytes = 64 << 10;           // Minimum size of a bulk write that bypasses the memtables.
+  std::uint64_t flush_permille = 1000;   // The memtable and the key table are written at this share of those.
+  std::size_t key_index_frozen_max = 2;  // With more frozen tables, the applier blocks.
+  std::size_t record_cache_bytes = 48 << 20;  // In addition to the block cache.
+  std::size_t ingest_bytes = 64 << 10;        // Minimum size of a bulk write that bypasses the memtables.
   std::size_t response_journal_bytes = 128 << 10;  // The session journal is drained above this size.
   // One flush and two compactions, so that a long one does not block the other families. 0 disables
   // compactions.

@@ -1,5 +1,7 @@
 #include "kv/store/record_cache.h"
 
+#include <sys/mman.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -8,6 +10,7 @@
 #include <utility>
 
 #include "kv/store/schema/schema.h"
+#include "raft/base/assert.h"
 
 namespace cairn::kv {
 namespace {
@@ -71,21 +74,21 @@ const char* RecordCache::Contents::RowAt(const std::atomic<std::uint64_t>& slot,
 }
 
 void RecordCache::Contents::PrefetchSlot(RevisionId id) const {
-  if (slots_ != nullptr) __builtin_prefetch(SlotKey(id).SlotsIn(*slots_).data());
+  if (!slots_.empty()) __builtin_prefetch(SlotKey(id).SlotsIn(slots_).data());
 }
 
 void RecordCache::Contents::PrefetchRow(RevisionId id) const {
-  if (slots_ == nullptr) return;
+  if (slots_.empty()) return;
   const SlotKey slot_key(id);
-  for (const std::atomic<std::uint64_t>& slot : slot_key.SlotsIn(*slots_)) {
+  for (const std::atomic<std::uint64_t>& slot : slot_key.SlotsIn(slots_)) {
     if (const char* row = RowAt(slot, slot_key.tag)) __builtin_prefetch(row);
   }
 }
 
 std::string_view RecordCache::Contents::Find(RevisionId id) const {
-  if (slots_ == nullptr) return {};
+  if (slots_.empty()) return {};
   const SlotKey slot_key(id);
-  for (const std::atomic<std::uint64_t>& slot : slot_key.SlotsIn(*slots_)) {
+  for (const std::atomic<std::uint64_t>& slot : slot_key.SlotsIn(slots_)) {
     const char* row = RowAt(slot, slot_key.tag);
     if (row == nullptr) continue;
     RecordHead head;
@@ -103,8 +106,13 @@ std::shared_ptr<const RecordCache::Contents> RecordCache::Pin() const {
 void RecordCache::BeginBlock() {
   const std::shared_ptr<const Contents> before = newest_;  // The oldest block is freed outside `mu_`.
   auto contents = std::make_shared<Contents>(*before);
-  if (contents->slots_ == nullptr) {
-    contents->slots_ = std::make_shared<std::vector<std::atomic<std::uint64_t>>>(max_slots_);
+  if (contents->slots_.empty()) {
+    // The kernel zeroes each page on first use, so the first read after a start does not pay for all slots.
+    const std::size_t bytes = max_slots_ * sizeof(std::atomic<std::uint64_t>);
+    void* const pages = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    CAIRN_ASSERT(pages != MAP_FAILED, "no memory for {} bytes of the record cache", bytes);
+    contents->slot_pages_.reset(pages, [bytes](void* mapped) { ::munmap(mapped, bytes); });
+    contents->slots_ = {static_cast<std::atomic<std::uint64_t>*>(pages), max_slots_};
   }
   if (contents->blocks_.size() == max_blocks_) {
     contents->blocks_.erase(contents->blocks_.begin());
@@ -132,7 +140,7 @@ void RecordCache::Insert(RevisionId id, std::string_view row) {
   std::memcpy(to + sizeof(head), row.data(), row.size());
 
   const SlotKey slot_key(id);
-  const std::span<std::atomic<std::uint64_t>> candidates = slot_key.SlotsIn(*newest_->slots_);
+  const std::span<std::atomic<std::uint64_t>> candidates = slot_key.SlotsIn(newest_->slots_);
   const auto block = [](const std::atomic<std::uint64_t>& slot) {
     return BlockOf(slot.load(std::memory_order_relaxed));
   };

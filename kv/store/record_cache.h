@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -43,7 +44,8 @@ class RecordCache {
     // Null if the slot has another tag or its block is not in `blocks_`.
     [[nodiscard]] const char* RowAt(const std::atomic<std::uint64_t>& slot, std::uint64_t tag) const;
 
-    std::shared_ptr<std::vector<std::atomic<std::uint64_t>>> slots_;
+    std::shared_ptr<void> slot_pages_;
+    std::span<std::atomic<std::uint64_t>> slots_;  // Empty until the first row.
     std::vector<std::shared_ptr<char[]>> blocks_;  // Ascending.
     std::uint64_t first_block_ = 1;                // The number of blocks_.front().
   };

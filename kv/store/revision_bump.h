@@ -15,7 +15,7 @@ namespace cairn::kv {
 
 // The default revision bump of a recovery. It exceeds the revisions that the lost cluster can have added
 // since (100,000 a second for 115 days), yet allows thousands of recoveries before clients that use doubles
-// lose precision. See docs/adr/0010-backups.md.
+// lose precision. See docs/internals/backups.md.
 inline constexpr std::int64_t kRevisionBump = 1'000'000'000'000;
 
 // Applies the revision bump of a recovery. InvalidArgument unless half of the revision range stays free.

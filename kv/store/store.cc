@@ -72,8 +72,9 @@ Reader& Store::reader() { return *reader_; }
 void Store::FreezeIndex(Freeze when) {
   const std::shared_ptr<Generation> generation = this->generation();
   KeyIndex& index = generation->index();
-  const bool full = index.active_bytes() >= options_.key_index_bytes ||
-                    generation->tail_bytes() >= options_.key_index_tail_bytes;
+  const bool full =
+      index.active_bytes() >= options_.key_index_bytes * options_.flush_permille / 1000 ||
+      generation->tail_bytes() >= options_.key_index_tail_bytes * options_.flush_permille / 1000;
   // An empty table still advances the watermark, past revisions that a restore has skipped.
   if (when == Freeze::kIfFull && (!full || index.active_empty())) return;
   index.WaitForCapacity(options_.key_index_frozen_max);

@@ -61,7 +61,7 @@ struct MemberFitness {
   std::vector<raft::NodeId> slow = {};   // Degraded. They still count for the quorum.
 };
 
-// The leader's rules for a self-managed cluster (docs/adr/0035-self-managed-membership.md). It does no I/O,
+// The leader's rules for a self-managed cluster (docs/internals/membership.md). It does no I/O,
 // so the simulator runs it too. A plan may be proposed only if its view was taken after a read barrier, with
 // no other change in flight. Not thread-safe.
 class MembershipController {

@@ -69,7 +69,7 @@ class ProgressMonitor {
 };
 
 // Decides whether this member is degraded, and which peers are better or preferred
-// (docs/adr/0036-degraded-members.md).
+// (docs/internals/membership.md).
 class HealthPolicy {
  public:
   explicit HealthPolicy(std::int64_t priority) { own_.set_priority(priority); }

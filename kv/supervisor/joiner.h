@@ -19,7 +19,7 @@ namespace cairn::kv::supervisor {
 using ProbeRound = std::map<std::string, absl::StatusOr<v1::MemberProbe>>;
 
 // Decides what a self-managed process without a member does: found a cluster, join one, or wait
-// (docs/adr/0035-self-managed-membership.md). It does no I/O, so the simulator runs it too. Not thread-safe.
+// (docs/internals/membership.md). It does no I/O, so the simulator runs it too. Not thread-safe.
 class Joiner {
  public:
   struct Directory {

@@ -13,8 +13,8 @@
 
 namespace cairn::kv::supervisor {
 
-// Compares this member's history with its peers' (docs/adr/0034-lineage.md). It asks them in rounds: at the
-// start, while there is no leader, and now and then while one has no stream.
+// Compares this member's history with its peers' (docs/internals/membership.md). It asks them in rounds: at
+// the start, while there is no leader, and now and then while one has no stream.
 class PeerSurvey {
  public:
   // `lineage` must outlive it.

@@ -11,6 +11,7 @@ cairn_library(cairn_diagnosis
   SOURCES diagnosis/certificate_probe.cc diagnosis/commands.cc diagnosis/connectivity_checks.cc diagnosis/finding.cc
           diagnosis/history.cc diagnosis/membership_checks.cc diagnosis/reports.cc diagnosis/rules.cc diagnosis/space_checks.cc
           diagnosis/storage_checks.cc diagnosis/takeover_checks.cc diagnosis/tls_checks.cc diagnosis/usage_checks.cc
+          diagnosis/setup_checks.cc diagnosis/tolerance.cc
   DEPS cairn_base cairn_kv_model cairn_proto_admin cairn_tls cairn_telemetry absl::time
   PCH grpc)
 

@@ -2,7 +2,9 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -11,6 +13,8 @@
 #include <filesystem>
 #include <map>
 
+#include "kv/tls/credentials.h"
+#include "kv/tls/names.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/space_need.h"
 #include "raft/base/status.h"
@@ -92,8 +96,30 @@ class PairFiles {
         "{0}.crt and {0}.key do not exist; name the directory that `cert init` wrote", Stem("ca")));
   }
 
-  // The text of every NAME.crt, by name.
-  [[nodiscard]] absl::StatusOr<std::map<std::string, std::string>> ReadCertificates() const {
+  [[nodiscard]] std::string ListPath() const { return Stem("ca") + ".crl"; }
+
+  // Empty if there is none.
+  [[nodiscard]] absl::StatusOr<std::string> ReadList() const {
+    std::error_code error;
+    if (!std::filesystem::exists(ListPath(), error) && !error) return "";
+    CAIRN_ASSIGN_OR_RETURN(std::string text, ReadTlsFile(ListPath()));
+    CAIRN_RETURN_IF_ERROR(Annotate(Revocations::Parse(text).status(), ListPath()));
+    return text;
+  }
+
+  [[nodiscard]] absl::Status Revoke(const std::vector<std::string>& certificates,
+                                    const KeyPair& authority) const {
+    // Of two revocations at once, one would be lost. A file system without locks has that risk.
+    const UniqueFd lock(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    ::flock(lock.get(), LOCK_EX);
+    CAIRN_ASSIGN_OR_RETURN(const std::string before, ReadList());
+    CAIRN_ASSIGN_OR_RETURN(const std::string after, ExtendRevocationList(before, certificates, authority));
+    return WriteWithMode(ListPath(), after, 0644);
+  }
+
+  // The text of every NAME.crt, by name. Those in `required` must be among them.
+  [[nodiscard]] absl::StatusOr<std::map<std::string, std::string>> ReadCertificates(
+      const std::vector<std::string>& required) const {
     std::map<std::string, std::string> texts;
     std::error_code error;
     for (std::filesystem::directory_iterator entry(directory_, error), end; !error && entry != end;
@@ -102,8 +128,13 @@ class PairFiles {
       if (entry->path().extension() != ".crt" || !entry->is_regular_file(ignored)) continue;
       CAIRN_ASSIGN_OR_RETURN(texts[entry->path().stem()], ReadTlsFile(entry->path()));
     }
-    if (!error) return texts;
-    return absl::FailedPreconditionError(fmt::format("cannot list {}: {}", directory_, error.message()));
+    if (error)
+      return absl::FailedPreconditionError(fmt::format("cannot list {}: {}", directory_, error.message()));
+    for (const std::string& name : required) {
+      CAIRN_RETURN_IF_ERROR(CheckPairName(name));
+      if (!texts.contains(name)) return absl::InvalidArgumentError(Stem(name) + ".crt does not exist");
+    }
+    return texts;
   }
 
   [[nodiscard]] absl::StatusOr<KeyPair> Issue(const CertificateRequest& request,
@@ -171,7 +202,12 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
     CAIRN_ASSIGN_OR_RETURN(KeyPair pair, files.Issue(request, authority));
     missing.emplace_back(name, std::move(pair));
   }
-  return files.Write(missing);
+  CAIRN_ASSIGN_OR_RETURN(const std::string list, files.ReadList());
+  CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> written, files.Write(missing));
+  if (!list.empty()) return written;
+  CAIRN_RETURN_IF_ERROR(files.Revoke({}, authority));
+  written.push_back(files.ListPath());
+  return written;
 }
 
 WrittenPaths WriteUserCertificate(const std::string& directory, const std::string& user,
@@ -188,7 +224,8 @@ WrittenPaths WriteUserCertificate(const std::string& directory, const std::strin
   CAIRN_ASSIGN_OR_RETURN(const bool exists, files.Has(user));
   if (exists) {
     return absl::FailedPreconditionError(fmt::format(
-        "{}.crt exists; `cert renew` extends it, or remove both files for a new key", files.Stem(user)));
+        "{}.crt exists; `cert renew` extends it. For a new key, run `cert revoke` and remove both files",
+        files.Stem(user)));
   }
   const CertificateRequest request{
       .common_name = user, .use = CertificateRequest::Use::kClient, .hosts = hosts, .days = days};
@@ -196,16 +233,29 @@ WrittenPaths WriteUserCertificate(const std::string& directory, const std::strin
   return files.Write({{user, pair}});
 }
 
+WrittenPaths RevokeCertificates(const std::string& directory, const std::vector<std::string>& names) {
+  CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, kAuthorityDays));
+  const PairFiles files(directory);
+  CAIRN_ASSIGN_OR_RETURN(const KeyPair authority, files.ReadAuthority());
+  CAIRN_ASSIGN_OR_RETURN(const auto texts, files.ReadCertificates(names));
+  std::vector<std::string> certificates;
+  for (const std::string& name : names) {
+    certificates.push_back(texts.at(name));
+    CAIRN_RETURN_IF_ERROR(
+        Annotate(ExtendRevocationList("", {texts.at(name)}, authority).status(), files.Stem(name) + ".crt"));
+  }
+  CAIRN_RETURN_IF_ERROR(files.Revoke(certificates, authority));
+  return std::vector{files.ListPath()};
+}
+
 WrittenPaths RenewCertificates(const std::string& directory, const std::vector<std::string>& names,
                                int days) {
   CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, days));
   const PairFiles files(directory);
   CAIRN_ASSIGN_OR_RETURN(KeyPair authority, files.ReadAuthority());
-  CAIRN_ASSIGN_OR_RETURN(const auto texts, files.ReadCertificates());
-  for (const std::string& name : names) {
-    CAIRN_RETURN_IF_ERROR(CheckPairName(name));
-    if (!texts.contains(name)) return absl::InvalidArgumentError(files.Stem(name) + ".crt does not exist");
-  }
+  CAIRN_ASSIGN_OR_RETURN(const auto texts, files.ReadCertificates(names));
+  CAIRN_ASSIGN_OR_RETURN(const std::string list, files.ReadList());
+  const Revocations revocations = Revocations::Parse(list).value_or(Revocations());
 
   std::map<std::string, std::string> renewed;  // Keyed by the old PEM text, so that copies stay identical.
   if (std::ranges::count(names, "ca") > 0) {
@@ -217,6 +267,11 @@ WrittenPaths RenewCertificates(const std::string& directory, const std::vector<s
   for (const auto& [name, old] : texts) {
     const bool named = std::ranges::count(names, name) > 0;
     if (name == "ca" || renewed.contains(old) || (!named && !names.empty())) continue;
+    if (const auto chain = ParseCertificates(old); chain.ok() && revocations.HasSerialOf(*chain->front())) {
+      if (!named) continue;
+      return absl::FailedPreconditionError(
+          fmt::format("{}.crt is revoked; remove it and its key, and issue a new pair", files.Stem(name)));
+    }
     const absl::StatusOr<std::string> text = RenewCertificate(old, authority, days);
     if (absl::IsNotFound(text.status()) && !named) continue;
     if (!text.ok()) return Annotate(text.status(), fmt::format("renewing {}.crt", files.Stem(name)));

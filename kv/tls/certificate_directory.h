@@ -8,12 +8,10 @@
 
 #include "kv/tls/issue.h"
 
-// The directory that `cairnctl cert` manages: pairs NAME.crt and NAME.key, of which `ca` signs the others.
+// The directory that `cairnctl cert` manages: pairs NAME.crt and NAME.key, of which `ca` signs the others,
+// and its revocation list ca.crl.
 // Each function returns the paths that it wrote, and writes nothing if an argument is invalid.
 namespace cairn::kv::tls {
-
-// Shared by all members, so that --peer-cert-allowed-cn can keep client certificates off the peer port.
-inline constexpr std::string_view kMemberCommonName = "cairn-member";
 
 using WrittenPaths = absl::StatusOr<std::vector<std::string>>;
 
@@ -21,7 +19,7 @@ using WrittenPaths = absl::StatusOr<std::vector<std::string>>;
 absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair);
 
 // Writes those pairs that `directory` lacks: `ca`, one named after each host, and `root`, for the user
-// root. Overwrites nothing.
+// root. Also an empty revocation list. Overwrites nothing.
 WrittenPaths WriteClusterCertificates(const std::string& directory, const std::vector<std::string>& hosts,
                                       int days);
 
@@ -29,8 +27,11 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
 WrittenPaths WriteUserCertificate(const std::string& directory, const std::string& user,
                                   const std::vector<std::string>& hosts, int days);
 
-// Replaces the named certificates and their copies, or without names all that the CA issued. Keys stay. The
-// CA itself is renewed only by name, and for at least ten years.
+// Adds the named certificates to the revocation list. Their files stay.
+WrittenPaths RevokeCertificates(const std::string& directory, const std::vector<std::string>& names);
+
+// Replaces the named certificates and their copies, or without names all that the CA issued and has not
+// revoked. Keys stay. The CA itself is renewed only by name, and for at least ten years.
 WrittenPaths RenewCertificates(const std::string& directory, const std::vector<std::string>& names, int days);
 
 }  // namespace cairn::kv::tls

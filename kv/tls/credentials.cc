@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "kv/tls/certificate_directory.h"
 #include "kv/tls/names.h"
+#include "kv/tls/path.h"
 #include "kv/tls/pem.h"
 #include "kv/tls/policy.h"
 #include "kv/tls/session_tickets.h"
@@ -135,11 +135,18 @@ absl::Status Credentials::RecordFile(const std::string& path, std::string_view p
                                      const Certificates& certificates) {
   if (const int damaged = SplitPem(pem).damaged; damaged > 0) damaged_blocks_[path] = damaged;
   for (const Owned<X509>& certificate : certificates) {
-    std::tm end{};
-    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &end) != 1) return Unusable(path);
-    const std::time_t expiry = ::timegm(&end);
-    std::time_t& first = expiries_.try_emplace(path, expiry).first->second;
-    first = std::min(first, expiry);
+    constexpr std::time_t kWarningSeconds = std::time_t{30} * 86'400;
+    std::tm from{};
+    std::tm until{};
+    if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate.get()), &from) != 1 ||
+        ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &until) != 1)
+      return Unusable(path);
+    const std::time_t end = ::timegm(&until);
+    const Expiry own{
+        .end = end,
+        .warning = end - std::clamp<std::time_t>((end - ::timegm(&from)) / 4, 1, kWarningSeconds)};
+    Expiry& first = expiries_.try_emplace(path, own).first->second;
+    first = {.end = std::min(first.end, own.end), .warning = std::min(first.warning, own.warning)};
   }
   return absl::OkStatus();
 }
@@ -151,7 +158,17 @@ absl::StatusOr<Identity> Credentials::LoadIdentity(const FileContents& files,
   CAIRN_ASSIGN_OR_RETURN(Identity identity,
                          Identity::Parse(certificate_file, pem, key_file, files.at(key_file)));
   CAIRN_RETURN_IF_ERROR(RecordFile(certificate_file, pem, identity.chain));
+  X509_up_ref(identity.chain.front().get());
+  own_[certificate_file].reset(identity.chain.front().get());
   return identity;
+}
+
+absl::Status Credentials::CheckOwnDates() const {
+  for (const auto& [path, certificate] : own_) {
+    if (const std::optional<PathRejection> dates = CheckDates(*certificate))
+      return absl::FailedPreconditionError(fmt::format("{}: its {}", path, dates->reason));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Credentials::LoadIdentities(const FileContents& files) {

@@ -53,6 +53,12 @@ absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy);
 using FileContents = std::map<std::string, std::string>;
 absl::StatusOr<FileContents> ReadPolicyFiles(const Policy& policy);
 
+// Of the certificates in one file, the earliest of each.
+struct Expiry {
+  std::time_t end = 0;
+  std::time_t warning = 0;  // 30 days before the end, or a quarter of the lifetime if that is less.
+};
+
 // One consistent version of a policy's certificates, keys and revocation lists. Immutable; thread-safe.
 class Credentials {
  public:
@@ -72,8 +78,9 @@ class Credentials {
   [[nodiscard]] const KeyPair& outbound() const { return outbound_; }  // Empty if there is no certificate.
   // Whether the certificate that it presents is one that `cairnctl cert init` issued for a member.
   [[nodiscard]] bool has_member_name() const;
-  // The earliest certificate expiry in each file, by path.
-  [[nodiscard]] const std::map<std::string, std::time_t>& expiries() const { return expiries_; }
+  [[nodiscard]] const std::map<std::string, Expiry>& expiries() const { return expiries_; }  // By path.
+  // FailedPrecondition if a certificate that it presents is not valid yet, or has expired.
+  [[nodiscard]] absl::Status CheckOwnDates() const;
   // How many PEM blocks were skipped, by path; only files that have some.
   [[nodiscard]] const std::map<std::string, int>& damaged_blocks() const { return damaged_blocks_; }
 
@@ -101,7 +108,8 @@ class Credentials {
   Revocations revocations_;
   KeyPair outbound_;
   Certificates outbound_chain_;
-  std::map<std::string, std::time_t> expiries_;
+  std::map<std::string, Expiry> expiries_;
+  std::map<std::string, Owned<X509>> own_;  // The first certificate of each own file, by path.
   std::map<std::string, int> damaged_blocks_;
 };
 

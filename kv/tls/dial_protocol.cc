@@ -2,7 +2,11 @@
 
 #include <absl/strings/numbers.h>
 
+#include <algorithm>
 #include <atomic>
+#include <cstdint>
+#include <map>
+#include <mutex>
 #include <optional>
 
 #include "kv/tls/pem.h"
@@ -16,6 +20,43 @@ constexpr char kCarrierTag[] = "cairn dial protocol";
 constexpr char kDialGroups[] = "P-256:P-384:P-521";
 
 std::atomic<decltype(SSL_CTX_get_security_callback(nullptr))> g_default_security_callback;
+
+// The sources of identities, by the serial number of their carrier. Thread-safe.
+class CarriedIdentities {
+ public:
+  static CarriedIdentities& Get() {
+    static auto* const all = new CarriedIdentities;  // gRPC's threads may dial during exit.
+    return *all;
+  }
+
+  std::int64_t Add(const std::weak_ptr<const IdentitySource>& source) {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(sources_, [](const auto& each) { return each.second.expired(); });
+    sources_[++serial_] = source;
+    return serial_;
+  }
+
+  std::shared_ptr<const IdentitySource> Find(std::int64_t serial) {
+    const std::lock_guard lock(mutex_);
+    const auto found = sources_.find(serial);
+    return found != sources_.end() ? found->second.lock() : nullptr;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::map<std::int64_t, std::weak_ptr<const IdentitySource>> sources_;
+  std::int64_t serial_ = 0;
+};
+
+bool PresentCarriedIdentity(SSL* session, std::int64_t serial) {
+  const std::shared_ptr<const IdentitySource> source = CarriedIdentities::Get().Find(serial);
+  const std::shared_ptr<const Identity> identity = source != nullptr ? (*source)() : nullptr;
+  if (identity == nullptr) return true;
+  return SSL_use_cert_and_key(session, identity->chain.front().get(), identity->key.get(), nullptr, 1) == 1 &&
+         std::all_of(identity->chain.begin() + 1, identity->chain.end(), [session](const auto& issuer) {
+           return SSL_add1_chain_cert(session, issuer.get()) == 1;
+         });
+}
 
 std::optional<Protocol> CarriedBy(const X509& certificate) {
   const X509_NAME* const subject = X509_get_subject_name(&certificate);
@@ -40,11 +81,14 @@ bool ApplyCarriedProtocol(SSL* session) {
   if (roots == nullptr) return false;
   const std::optional<Protocol> protocol =
       sk_X509_num(roots) == 1 ? CarriedBy(*sk_X509_value(roots, 0)) : std::nullopt;
+  const std::int64_t serial =
+      protocol ? ASN1_INTEGER_get(X509_get0_serialNumber(sk_X509_value(roots, 0))) : 0;
   sk_X509_pop_free(roots, X509_free);
-  return !protocol || (SSL_set_min_proto_version(session, protocol->min_version) == 1 &&
-                       SSL_set_max_proto_version(session, protocol->max_version) == 1 &&
-                       SSL_set_cipher_list(session, protocol->ciphers.c_str()) == 1 &&
-                       SSL_set1_groups_list(session, kDialGroups) == 1);
+  return !protocol ||
+         (SSL_set_min_proto_version(session, protocol->min_version) == 1 &&
+          SSL_set_max_proto_version(session, protocol->max_version) == 1 &&
+          SSL_set_cipher_list(session, protocol->ciphers.c_str()) == 1 &&
+          SSL_set1_groups_list(session, kDialGroups) == 1 && PresentCarriedIdentity(session, serial));
 }
 
 // The one callback that gRPC leaves in place and that OpenSSL calls before it writes the ClientHello.
@@ -72,7 +116,8 @@ void OnNewContext(void* parent, void* /*item*/, CRYPTO_EX_DATA* /*data*/, int /*
 
 }  // namespace
 
-absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol) {
+absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol,
+                                                const std::weak_ptr<const IdentitySource>& identity) {
   static const int hook = SSL_CTX_get_ex_new_index(0, nullptr, &OnNewContext, nullptr, nullptr);
   const Owned<EVP_PKEY> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
   const Owned<X509> carrier(X509_new());
@@ -84,6 +129,8 @@ absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol) {
   const bool made = hook >= 0 && key != nullptr && carrier != nullptr && add(kCarrierTag) &&
                     add(std::to_string(protocol.min_version)) && add(std::to_string(protocol.max_version)) &&
                     add(protocol.ciphers) &&
+                    ASN1_INTEGER_set_int64(X509_get_serialNumber(carrier.get()),
+                                           CarriedIdentities::Get().Add(identity)) == 1 &&
                     X509_set_issuer_name(carrier.get(), X509_get_subject_name(carrier.get())) == 1 &&
                     X509_gmtime_adj(X509_getm_notBefore(carrier.get()), 0) != nullptr &&
                     X509_gmtime_adj(X509_getm_notAfter(carrier.get()), 0) != nullptr &&

@@ -2,8 +2,10 @@
 
 #include <absl/status/statusor.h>
 
+#include <memory>
 #include <string>
 
+#include "kv/tls/identity.h"
 #include "kv/tls/policy.h"
 
 namespace cairn::kv::tls {
@@ -13,7 +15,10 @@ namespace cairn::kv::tls {
 // carries `protocol`, and installs a hook in OpenSSL: a client session whose only root is such a certificate
 // gets that protocol before its first message. Other sessions of the process are unchanged.
 //
+// While `identity` lives, such a session also presents its result. gRPC must then have no certificate.
+//
 // The certificate has signed nothing, and its key is discarded. Thread-safe.
-absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol);
+absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol,
+                                                const std::weak_ptr<const IdentitySource>& identity = {});
 
 }  // namespace cairn::kv::tls

@@ -2,6 +2,8 @@
 
 #include <absl/status/statusor.h>
 
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -22,5 +24,8 @@ struct Identity {
   [[nodiscard]] bool InstallIn(SSL_CTX& context) const;
   [[nodiscard]] KeyPair ToKeyPair() const { return {.certificate = ToPem(chain), .key = ToPem(*key)}; }
 };
+
+// Returns the identity to present now, or null for none. Thread-safe.
+using IdentitySource = std::function<std::shared_ptr<const Identity>()>;
 
 }  // namespace cairn::kv::tls

@@ -107,6 +107,22 @@ bool IsIssuedByOneOf(X509& certificate, const Certificates& authorities) {
   return issued;
 }
 
+absl::StatusOr<Certificates> ParseIssuedLeaf(std::string_view pem, const Signer& signer) {
+  CAIRN_ASSIGN_OR_RETURN(Certificates chain, ParseCertificates(pem));
+  if (IsIssuedByOneOf(*chain.front(), signer.all) && X509_check_ca(chain.front().get()) == 0) return chain;
+  return absl::NotFoundError("it is not a member or client certificate of this CA");
+}
+
+bool AddRevocation(X509_CRL& list, X509& certificate, ASN1_TIME& now) {
+  X509_REVOKED* listed = nullptr;
+  if (X509_CRL_get0_by_serial(&list, &listed, X509_get0_serialNumber(&certificate)) != 0) return true;
+  Owned<X509_REVOKED> entry(X509_REVOKED_new());
+  return entry != nullptr &&
+         X509_REVOKED_set_serialNumber(entry.get(), X509_get_serialNumber(&certificate)) == 1 &&
+         X509_REVOKED_set_revocationDate(entry.get(), &now) == 1 &&
+         X509_CRL_add0_revoked(&list, entry.release()) == 1;
+}
+
 // A copy of `old` with new dates, signed by `signer`. Only a CA gets a new serial number: a revocation list
 // names a certificate by that number, so a new one would make a revoked key valid again.
 absl::StatusOr<Owned<X509>> Reissued(const X509& old, const Signer& signer, int days) {
@@ -162,9 +178,7 @@ absl::StatusOr<KeyPair> IssueCertificate(const CertificateRequest& request, cons
 
 absl::StatusOr<std::string> RenewCertificate(std::string_view pem, const KeyPair& authority, int days) {
   CAIRN_ASSIGN_OR_RETURN(const Signer signer, SignerOf(authority));
-  CAIRN_ASSIGN_OR_RETURN(Certificates chain, ParseCertificates(pem));
-  if (!IsIssuedByOneOf(*chain.front(), signer.all) || X509_check_ca(chain.front().get()) != 0)
-    return absl::NotFoundError("it is not a member or client certificate of this CA");
+  CAIRN_ASSIGN_OR_RETURN(Certificates chain, ParseIssuedLeaf(pem, signer));
   CAIRN_RETURN_IF_ERROR(CheckCanSign(signer));
   CAIRN_ASSIGN_OR_RETURN(chain.front(), Reissued(*chain.front(), signer, days));
   return ToPem(chain);
@@ -179,6 +193,36 @@ absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days) {
   const auto own = std::ranges::find(signer.all, signer.certificate, &Owned<X509>::get);
   CAIRN_ASSIGN_OR_RETURN(*own, Reissued(*signer.certificate, signer, days));
   return ToPem(signer.all);
+}
+
+absl::StatusOr<std::string> ExtendRevocationList(std::string_view lists,
+                                                 const std::vector<std::string>& certificates,
+                                                 const KeyPair& authority) {
+  CAIRN_ASSIGN_OR_RETURN(const Signer signer, SignerOf(authority));
+  const X509_NAME* const issuer = X509_get_subject_name(signer.certificate);
+  std::vector<Owned<X509_CRL>> all;
+  if (!lists.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(all, ParseRevocationLists(lists));
+  }
+  auto own = std::ranges::find(all, DerOf(issuer),
+                               [](const auto& each) { return DerOf(X509_CRL_get_issuer(each.get())); });
+  if (own == all.end()) own = all.emplace(all.begin(), X509_CRL_new());
+  X509_CRL* const list = own->get();
+  const Owned<ASN1_TIME> now(X509_gmtime_adj(nullptr, -kClockSkewSeconds));
+  // Nothing renews the list, so it lasts as long as its CA.
+  bool made = list != nullptr && now != nullptr && X509_CRL_set_version(list, X509_CRL_VERSION_2) == 1 &&
+              X509_CRL_set_issuer_name(list, issuer) == 1 && X509_CRL_set1_lastUpdate(list, now.get()) == 1 &&
+              X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(signer.certificate)) == 1;
+  for (const std::string& pem : certificates) {
+    const absl::StatusOr<Certificates> chain = ParseIssuedLeaf(pem, signer);
+    if (!chain.ok()) return absl::InvalidArgumentError(chain.status().message());
+    made = made && AddRevocation(*list, *chain->front(), *now);
+  }
+  if (!made || X509_CRL_sort(list) != 1 || X509_CRL_sign(list, signer.key.get(), nullptr) <= 0)
+    return absl::InternalError("cannot sign the revocation list: " + TakeOpenSslError());
+  std::string text;
+  for (const Owned<X509_CRL>& each : all) text += ToPem(*each);
+  return text;
 }
 
 }  // namespace cairn::kv::tls

@@ -32,4 +32,11 @@ absl::StatusOr<std::string> RenewCertificate(std::string_view pem, const KeyPair
 // Reissues the CA's own certificate in the same way. Certificates that it issued stay valid.
 absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days);
 
+// Returns the revocation lists `lists`, which may be empty, with the certificates added to that of
+// `authority`. All are PEM text. InvalidArgument unless each certificate is a leaf issued by a CA in
+// `authority`.
+absl::StatusOr<std::string> ExtendRevocationList(std::string_view lists,
+                                                 const std::vector<std::string>& certificates,
+                                                 const KeyPair& authority);
+
 }  // namespace cairn::kv::tls

@@ -36,7 +36,7 @@ std::string CommonNameIn(const X509_NAME* name) {
 }
 
 std::string AsIpv6(const std::string& address) {
-  return address.size() == sizeof(in_addr) ? std::string(kMappedIpv4Prefix) + address : address;
+  return address.size() == sizeof(in_addr) ? std::string(kMappedIpv4Prefix).append(address) : address;
 }
 
 std::optional<std::string> BinaryAddress(std::string host) {
@@ -70,6 +70,14 @@ bool MatchesHost(const std::string& pattern, const std::string& host) {
 
 std::string CommonNameOf(const X509& certificate) {
   return CommonNameIn(X509_get_subject_name(&certificate));
+}
+
+std::string UserNameOf(const X509& certificate) {
+  std::string name = CommonNameOf(certificate);
+  if (!name.empty()) return name;
+  // Without the colon of a scheme, a URI could be any user's name.
+  const std::vector<std::string> uris = AlternativeNamesOf(certificate).uris;
+  return uris.size() == 1 && uris[0].find(':') != std::string::npos ? uris[0] : "";
 }
 
 std::string Quoted(const X509_NAME* name) {

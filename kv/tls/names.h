@@ -8,7 +8,12 @@
 
 namespace cairn::kv::tls {
 
+// Shared by all members, so that --peer-cert-allowed-cn can keep client certificates off the peer port.
+inline constexpr std::string_view kMemberCommonName = "cairn-member";
+
 std::string CommonNameOf(const X509& certificate);  // Empty if there is none.
+// The CN, or else the only URI among the alternative names, as in SPIFFE's certificates. Otherwise empty.
+std::string UserNameOf(const X509& certificate);
 
 // For messages: the CN, or else the whole name, shortened, escaped and in quotes.
 std::string Quoted(const X509_NAME* name);

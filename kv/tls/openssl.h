@@ -11,6 +11,7 @@ namespace cairn::kv::tls {
 
 // The deleter of Owned<T>, a unique_ptr to an OpenSSL object.
 struct OpenSslFree {
+  void operator()(ASN1_TIME* p) const { ASN1_TIME_free(p); }
   void operator()(BIO* p) const { BIO_free(p); }
   void operator()(EXTENDED_KEY_USAGE* p) const { EXTENDED_KEY_USAGE_free(p); }
   void operator()(NAME_CONSTRAINTS* p) const { NAME_CONSTRAINTS_free(p); }
@@ -23,6 +24,7 @@ struct OpenSslFree {
   void operator()(X509* p) const { X509_free(p); }
   void operator()(X509_CRL* p) const { X509_CRL_free(p); }
   void operator()(X509_EXTENSION* p) const { X509_EXTENSION_free(p); }
+  void operator()(X509_REVOKED* p) const { X509_REVOKED_free(p); }
   void operator()(X509_STORE_CTX* p) const { X509_STORE_CTX_free(p); }
 };
 template <typename T>

@@ -181,6 +181,10 @@ std::string ToPem(const X509& certificate) {
   return WriteToString([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
 }
 
+std::string ToPem(const X509_CRL& list) {
+  return WriteToString([&](BIO* out) { return PEM_write_bio_X509_CRL(out, &list); });
+}
+
 std::string ToPem(const Certificates& certificates) {
   std::string pem;
   for (const Owned<X509>& certificate : certificates) pem += ToPem(*certificate);

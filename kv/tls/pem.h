@@ -45,5 +45,6 @@ absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_vi
 std::string ToPem(const X509& certificate);
 std::string ToPem(const Certificates& certificates);
 std::string ToPem(const EVP_PKEY& private_key);
+std::string ToPem(const X509_CRL& list);
 
 }  // namespace cairn::kv::tls

@@ -38,14 +38,38 @@ std::shared_ptr<const Credentials> CredentialsSource::current() const {
 absl::StatusOr<bool> CredentialsSource::Reload() {
   const std::shared_ptr<const Credentials> before = current();
   const absl::StatusOr<FileContents> previous = std::exchange(last_read_, ReadPolicyFiles(before->policy()));
-  if (last_read_ != previous || last_read_ == last_tried_) return false;
-  last_tried_ = last_read_;
-  absl::StatusOr<std::shared_ptr<const Credentials>> parsed =
-      last_read_.ok() ? ParseReloaded(*before, *last_read_) : last_read_.status();
-  reload_failing_ = !parsed.ok();
-  if (!parsed.ok()) return parsed.status();
+  if (last_read_ != previous) return false;
+  const bool is_new = last_read_ != last_tried_;
+  if (is_new) {
+    last_tried_ = last_read_;
+    absl::StatusOr<std::shared_ptr<const Credentials>> parsed =
+        last_read_.ok() ? ParseReloaded(*before, *last_read_) : last_read_.status();
+    reload_failing_ = !parsed.ok();
+    waiting_ = parsed.value_or(nullptr);
+    if (!parsed.ok()) return parsed.status();
+  }
+  if (waiting_ == nullptr) return false;
+  const absl::Status dates = before->CheckOwnDates().ok() ? waiting_->CheckOwnDates() : absl::OkStatus();
+  reload_failing_ = !dates.ok();
+  if (!dates.ok()) return is_new ? absl::StatusOr<bool>(dates) : ReloadTrust(*before);
+  in_force_ = *last_tried_;
   const absl::MutexLock lock(&mu_);
-  current_ = *std::move(parsed);
+  current_ = std::exchange(waiting_, nullptr);
+  return true;
+}
+
+// A certificate that waits for its dates must not delay a revocation.
+bool CredentialsSource::ReloadTrust(const Credentials& before) {
+  FileContents files = in_force_;
+  for (const std::string& path : {before.policy().ca_file, before.policy().crl_file}) {
+    if (!path.empty()) files[path] = last_tried_->at(path);
+  }
+  if (files == in_force_) return false;
+  absl::StatusOr<std::shared_ptr<const Credentials>> next = ParseReloaded(before, files);
+  if (!next.ok()) return false;  // One file has both the CAs and the certificate.
+  in_force_ = std::move(files);
+  const absl::MutexLock lock(&mu_);
+  current_ = *std::move(next);
   return true;
 }
 

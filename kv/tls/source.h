@@ -35,7 +35,8 @@ class CredentialsSource {
   [[nodiscard]] std::shared_ptr<const Credentials> current() const;
 
   // Loads changed files once two consecutive calls have read the same contents, so that a writer can finish.
-  // Returns true if current() changed. Invalid files are reported once and leave current() unchanged.
+  // Returns true if current() changed. Invalid files are reported once and leave current() unchanged. An own
+  // certificate that is outside its dates is reported too, and waits while the other files take effect.
   absl::StatusOr<bool> Reload();
   [[nodiscard]] bool reload_failing() const { return reload_failing_; }
 
@@ -51,12 +52,17 @@ class CredentialsSource {
         report_(std::move(report)),
         last_read_(files),
         last_tried_(files),
+        in_force_(files),
         current_(std::move(first)) {}
+
+  bool ReloadTrust(const Credentials& before);
 
   const std::string port_;
   const Report report_;
   absl::StatusOr<FileContents> last_read_;
   absl::StatusOr<FileContents> last_tried_;
+  FileContents in_force_;
+  std::shared_ptr<const Credentials> waiting_;  // From `last_tried_`, until its dates allow it.
   std::atomic<bool> reload_failing_{false};
   std::atomic<std::uint64_t> failures_{0};
 

@@ -9,7 +9,7 @@
 namespace cairn {
 
 // Formats each item as "{}" does. fmt::join() gives the same text, but compiles fmt's writers again in each
-// unit that calls it (ADR 17).
+// unit that calls it (docs/internals/architecture.md).
 template <typename Range>
 std::string JoinText(const Range& items, std::string_view separator) {
   return absl::StrJoin(items, absl::string_view(separator.data(), separator.size()),

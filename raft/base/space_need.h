@@ -6,7 +6,8 @@
 #include <optional>
 #include <string_view>
 
-// How much a call matters that may fail for lack of space, quota or inodes (ADR 11). Thread-safe.
+// How much a call matters that may fail for lack of space, quota or inodes (docs/internals/space.md).
+// Thread-safe.
 namespace cairn::files {
 
 // Without a Remedy, as outside cairnd, every such call fails.

@@ -1,7 +1,8 @@
 #pragma once
 
 // nlohmann's parser and serializer, compiled once for nlohmann::json and nlohmann::ordered_json. Calling
-// parse() and dump() directly costs each unit about ten seconds of compilation (ADR 17).
+// parse() and dump() directly costs each unit about ten seconds of compilation
+// (docs/internals/architecture.md).
 
 #include <nlohmann/json.hpp>
 #include <string>

@@ -6,8 +6,8 @@
 
 #include "raft/base/space_need.h"
 
-// The Remedy of a member: its calls draw on the ReserveFile, and the vital ones then wait (ADR 11).
-// Thread-safe.
+// The Remedy of a member: its calls draw on the ReserveFile, and the vital ones then wait
+// (docs/internals/space.md). Thread-safe.
 namespace cairn::files {
 
 // Sets the remedy. A waiting thread calls `report` at first, and then every half minute.

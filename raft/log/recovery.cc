@@ -81,13 +81,38 @@ bool BelongsToSegment(const FrameHeader& header, const SegmentHeader& segment) {
   return header.generation == segment.generation && header.salt == segment.salt;
 }
 
+// Calls `take(offset, header)` for each of the segment's frame headers in `bytes`, from offset `from` on.
+template <typename Take>
+void ForEachFrameHeader(std::string_view bytes, std::uint64_t from, const SegmentHeader& segment,
+                        Take&& take) {
+  for (std::uint64_t at = from; at + kFrameHeaderBytes <= bytes.size(); at += kFrameAlignment) {
+    if (!HasFrameMagic(bytes.substr(at))) continue;
+    const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(bytes.substr(at));
+    if (header.ok() && BelongsToSegment(*header, segment)) take(at, *header);
+  }
+}
+
 // Scans the rest of the file. A valid header of a later batch proves that the chain's end is not a torn tail.
 void ScanForLaterFrames(std::string_view file, const SegmentHeader& segment, Frames& frames) {
-  for (std::uint64_t at = frames.end; at + kFrameHeaderBytes <= file.size(); at += kFrameAlignment) {
-    if (!HasFrameMagic(file.substr(at))) continue;
-    const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(file.substr(at));
-    if (header.ok() && BelongsToSegment(*header, segment)) TrackHighestBatch(frames, at, *header);
+  ForEachFrameHeader(file, frames.end, segment, [&](std::uint64_t at, const FrameHeader& header) {
+    TrackHighestBatch(frames, at, header);
+  });
+}
+
+// Reads all that FollowFrames() can depend on: up to the place of a header after the segment's last frame.
+// The rest is scanned in pieces, because fresh memory for a whole file costs more than reading it twice.
+absl::Status ReadUsedPart(const File& source, const SegmentHeader& segment, std::string& file) {
+  constexpr std::uint64_t kPieceBytes = 256 << 10;
+  static_assert(kPieceBytes % kFrameAlignment == 0 && kFrameHeaderBytes <= kFrameAlignment);
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, source.Size());
+  std::uint64_t used = kSegmentHeaderBytes;
+  for (std::uint64_t piece = kSegmentHeaderBytes; piece < bytes; piece += kPieceBytes) {
+    CAIRN_RETURN_IF_ERROR(source.ReadAt(piece, kPieceBytes, file));
+    ForEachFrameHeader(file, 0, segment, [&](std::uint64_t at, const FrameHeader& header) {
+      used = std::max(used, piece + at + FrameBytes(std::min(header.body_bytes, bytes)));
+    });
   }
+  return source.ReadAt(0, used + kFrameHeaderBytes, file);
 }
 
 Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
@@ -216,13 +241,11 @@ absl::Status SegmentReplay::ReadLast(Disk& disk, const SegmentFile& segment) {
   auto file = std::make_shared<std::string>();
   {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> source, disk.Open(segment.name, {.read_only = true}));
-    CAIRN_RETURN_IF_ERROR(source->ReadAt(0, segment.bytes, *file));
+    CAIRN_RETURN_IF_ERROR(ReadUsedPart(*source, segment.header, *file));
   }
   const Frames frames = FollowFrames(*file, segment.header);
   KeepLastBatch(*file, frames);
-  // The entries keep this buffer alive, so drop the preallocated part.
   file->resize(frames.end);
-  file->shrink_to_fit();
 
   recovered_.end = frames.end;
   recovered_.salt = segment.header.salt;
@@ -328,9 +351,8 @@ absl::StatusOr<std::vector<std::string>> SegmentNames(const Disk& disk) {
 }
 
 absl::StatusOr<Frames> ReadFrames(const File& source, const SegmentHeader& segment) {
-  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, source.Size());
   std::string file;
-  CAIRN_RETURN_IF_ERROR(source.ReadAt(0, bytes, file));
+  CAIRN_RETURN_IF_ERROR(ReadUsedPart(source, segment, file));
   return FollowFrames(file, segment);
 }
 

@@ -75,7 +75,7 @@ class SegmentedLog {
   absl::Status Reset(EntryId base);
 
   // Writes a sync marker, so that recovery can distinguish damage to the last batch from a torn tail
-  // (docs/adr/0002-own-log.md). With `keep_metadata`, also records a new commit index. Does not sync. Call
+  // (docs/internals/raft.md). With `keep_metadata`, also records a new commit index. Does not sync. Call
   // before a clean shutdown.
   absl::Status MarkSynced();
 

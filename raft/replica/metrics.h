@@ -84,9 +84,8 @@ struct ReplicaMetrics {
   Counter has_leader{0};  // A gauge: 0 or 1.
   Counter is_learner{0};  // A gauge: 0 or 1.
   Counter heartbeat_send_failures{0};
-  Counter read_indexes{0};         // ReadIndex rounds started by this member.
-  Counter slow_read_indexes{0};    // Rounds still pending after an election timeout.
-  Counter failed_read_indexes{0};  // Rounds that were not confirmed and were retried.
+  Counter read_indexes{0};       // ReadIndex rounds started by this member.
+  Counter slow_read_indexes{0};  // Rounds still pending after an election timeout.
   Counter reads_failed{0};
   Counter proposals_forwarded{0};
   Counter forwards_rejected{0};
@@ -97,8 +96,6 @@ struct ReplicaMetrics {
   Counter timer_wakeups{0};          // Of the replica thread, for a tick.
   Counter timer_delay_micros{0};     // The sum of the times by which those were late.
   Counter snapshot_points{0};
-  Counter snapshots_sent{0};
-  Counter snapshots_failed{0};  // Outgoing; includes aborts at ReplicaOptions::max_pinned_bytes.
   Counter snapshots_installed{0};
   Counter log_bytes_on_disk{0};  // A gauge.
   Counter log_bytes_written{0};

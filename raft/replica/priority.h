@@ -6,8 +6,9 @@
 
 namespace cairn::raft {
 
-// A command's admission priority (ADR 16). Under overload, ordinary commands queue or are rejected. Urgent
-// commands overtake them, and wait where ordinary ones are rejected. The log has no priorities.
+// A command's admission priority (docs/internals/api.md). Under overload, ordinary commands queue or are
+// rejected. Urgent commands overtake them, and wait where ordinary ones are rejected. The log has no
+// priorities.
 enum class Priority : std::uint8_t { kOrdinary, kUrgent };
 
 // Classifies a command; supplied by the state machine. Must be thread-safe and accept arbitrary bytes.

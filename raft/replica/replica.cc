@@ -57,7 +57,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
       clock_(MaxClockGapMs(options)),
       peers_(self_, std::move(peers_of), ports.peers),
       retention_(options, restored, ports.machine.flushed().index),
-      snapshots_(ports.peers, retention_, metrics, election_ticks_),
+      snapshots_(ports.peers, retention_, election_ticks_),
       transfer_(core_, election_ticks_, options.no_op),
       backlog_(restored.applied, {.entries = options.max_unapplied_entries,
                                   .bytes = options.max_unapplied_bytes,
@@ -474,7 +474,6 @@ void Replica::ProcessOutput(Output output) {
   if (!output.committed.empty()) Apply(std::move(output.committed));  // 5.
   for (const ReadReady& ready : output.reads) {                       // 6.
     if (served_.Ready(ready)) continue;
-    if (!ready.confirmed) metrics_.failed_read_indexes.fetch_add(1, std::memory_order_relaxed);
     clients_.reads.Ready(ready, backlog_.applied());
   }
   for (const SnapshotNeeded& needed : output.snapshots_needed) {  // 7.

@@ -47,12 +47,7 @@ void OutgoingSnapshots::Ended(NodeId to, Outcome outcome, std::uint64_t tick) {
   transfer.back_off =
       std::clamp(transfer.back_off * 2, election_ticks_, election_ticks_ * kMaxBackOffTimeouts);
   transfer.next = tick + transfer.back_off;
-  if (outcome == Outcome::kReceived) {
-    metrics_.snapshots_sent.fetch_add(1, std::memory_order_relaxed);
-  } else {
-    metrics_.snapshots_failed.fetch_add(1, std::memory_order_relaxed);
-    log_.Unpin(to);
-  }
+  if (outcome != Outcome::kReceived) log_.Unpin(to);
 }
 
 void OutgoingSnapshots::Cancel(NodeId to, Transfer& transfer) {

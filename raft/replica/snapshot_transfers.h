@@ -10,7 +10,6 @@
 #include "raft/base/types.h"
 #include "raft/core/core.h"
 #include "raft/replica/log_retention.h"
-#include "raft/replica/metrics.h"
 #include "raft/replica/ports.h"
 
 namespace cairn::raft {
@@ -20,8 +19,8 @@ namespace cairn::raft {
 // not repeated at full speed. Not thread-safe; owned by Replica.
 class OutgoingSnapshots {
  public:
-  OutgoingSnapshots(PeerPort& peers, LogRetention& log, ReplicaMetrics& metrics, std::uint64_t election_ticks)
-      : peers_(peers), log_(log), metrics_(metrics), election_ticks_(election_ticks) {}
+  OutgoingSnapshots(PeerPort& peers, LogRetention& log, std::uint64_t election_ticks)
+      : peers_(peers), log_(log), election_ticks_(election_ticks) {}
 
   // The core requests a snapshot for `to`. `flushed` is the index of the durable state.
   void Request(NodeId to, Term term, Index flushed, std::uint64_t tick);
@@ -56,7 +55,6 @@ class OutgoingSnapshots {
 
   PeerPort& peers_;
   LogRetention& log_;
-  ReplicaMetrics& metrics_;
   const std::uint64_t election_ticks_;
   std::map<NodeId, Transfer> transfers_;
 };

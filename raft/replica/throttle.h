@@ -24,8 +24,8 @@ struct LogBudget {
 };
 
 // A token bucket that limits a leader's log growth while a follower or the store's compaction lags. Commits
-// wait for neither, so they could not otherwise catch up (ADR 19). It limits the rate instead of blocking, so
-// a hung follower costs no more than a slow one. Not thread-safe; owned by Replica.
+// wait for neither, so they could not otherwise catch up (docs/internals/raft.md). It limits the rate instead
+// of blocking, so a hung follower costs no more than a slow one. Not thread-safe; owned by Replica.
 class Throttle {
  public:
   explicit Throttle(std::size_t bytes_per_tick)

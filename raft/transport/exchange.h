@@ -21,8 +21,8 @@
 namespace cairn::raft {
 
 // Decides when a dialled stream's next read waits for the acknowledgement of an append, which then carries
-// gRPC's window update (ADR 40). Frames that arrive meanwhile are delayed, so the stream must be quiet and
-// the disk fast. Reads no clock; not thread-safe.
+// gRPC's window update (docs/internals/raft.md). Frames that arrive meanwhile are delayed, so the stream must
+// be quiet and the disk fast. Reads no clock; not thread-safe.
 class ReadDeferral {
  public:
   using Time = std::chrono::steady_clock::time_point;

@@ -235,10 +235,16 @@ PeerPort::Link PeerLink::load() const {
           .service_version = service_version_};
 }
 
+std::uint32_t PeerLink::ServiceVersion() const {
+  const absl::MutexLock lock(&mu_);
+  return service_version_;
+}
+
 PeerStats PeerLink::stats() const {
   const std::optional<RunId> run = connected_run();
   PeerStats stats{.id = id_,
                   .connected = run.has_value(),
+                  .service_version = ServiceVersion(),
                   .bytes_sent = Get(bytes_sent_),
                   .bytes_received = Get(bytes_received_),
                   .frames_sent = Get(frames_sent_),

@@ -66,6 +66,8 @@ class PeerLink {
   [[nodiscard]] PeerStats stats() const ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
+  [[nodiscard]] std::uint32_t ServiceVersion() const ABSL_LOCKS_EXCLUDED(mu_);
+
   // The events to report to the replica for dropped messages.
   struct Lost {
     bool unreachable = false;

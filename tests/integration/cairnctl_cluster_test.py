@@ -38,6 +38,16 @@ class ClusterCommandTest(unittest.TestCase):
                              env=self.environment, timeout=60)
         return result.stdout + (result.stderr if code else "")
 
+    def test_doctor_suggests_commands_for_this_directory(self):
+        self.addCleanup(self.run_verb, "down", "--dir", "second")
+        self.up("--dir", "second")
+        self.run_verb("kill", "2", "--dir", "second")
+        report = run_program(self.program, "doctor", "-w", "json", f"--endpoints=127.0.0.1:{self.port}", code=7).stdout
+        [command] = [each["command"] for each in json.loads(report)["findings"] if each["check"] == "member-unreachable"]
+        run_program("/bin/bash", "-c", command, cwd="/", env=self.environment | {"PATH": os.path.dirname(self.program)})
+        self.assertIn("node 2 is already running", self.up("--dir", "second"))
+        self.assertFalse(self.state.exists())
+
     def test_data_and_port_outlive_the_processes(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             self.assertEqual("".join(pool.map(lambda _: self.up(), range(2))).count("already running"), 3)

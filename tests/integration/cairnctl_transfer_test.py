@@ -97,6 +97,13 @@ class CairnTest(EverydayTest):
         mixed = json.dumps([*pairs, {"key": "added", "value": "MjA="}])
         self.assertIn("base64", self.sh("cairnctl import", code=3, stdin=mixed.encode()))
 
+    def test_one_namespace_of_consul_is_read_at_a_time(self):
+        pairs = [{"key": "k", "flags": 0, "value": "MjA=", "namespace": name, "partition": "default"} for name in "ab"]
+        self.assertIn("--dest-prefix", self.sh("cairnctl import", code=3, stdin=json.dumps(pairs).encode()))
+        self.assertEqual(self.stored(), {})
+        self.sh("cairnctl import", stdin=json.dumps(pairs[:1]).encode())
+        self.assertEqual(self.stored(), {b"k": b"20"})
+
     def test_a_key_stays_on_its_live_lease(self):
         self.load({b"%04d" % i: b"old" for i in range(1000)})
         self.sh("""cairnctl put 0500 old --ttl 1h; cairnctl export '' >all; cairnctl del '' --prefix

@@ -214,6 +214,7 @@ class DistTest(unittest.TestCase):
             self.assertEqual(shell("realpath /usr/bin/etcd; stat -c%U /var/lib/etcd/default/* | uniq"), "/usr/bin/cairnd\netcd\n")
 
             shell("systemctl stop etcd; find /var/lib/etcd/default -mindepth 1 -maxdepth 1 ! -name member -exec rm -r {} +\n"
+                  "mv /var/lib/etcd/default/member/snap/{db.before-cairn,db}\n"
                   "apt-get purge -y cairn-etcd; test ! -L /usr/bin/etcd")
             self.assertEqual((shell(kept), shell(serve)), (files, served), "back on etcd")
 

@@ -13,6 +13,7 @@ from full_disk_test import MIB, fill, small_disk
 from pki import Authority, TlsCluster, client_context
 from programs import run_program
 from rpc import Rpc, outcome
+from wrong_clock import shifted_clock
 
 NOBODY = 65534
 
@@ -124,7 +125,8 @@ class DoctorAdviceTest(DoctorCase):
     def test_certificates_of_cert_init_are_renewed(self):
         first, second, third = self.new_cluster()
         certs = self.cluster.directory / "certs"
-        run_program(CAIRNCTL, "cert", "init", "--hosts=n1,n2,n3", "--days=3", f"--dir={certs}")
+        with shifted_clock(self.cluster.directory, -97 * 86400):
+            run_program(CAIRNCTL, "cert", "init", "--hosts=n1,n2,n3", "--days=100", f"--dir={certs}")
         for node in self.cluster.nodes:
             node.scheme, node.context = "https", client_context(certs / "ca.crt")
             node.extra = [f"--{port}{flag}={certs / file}" for port in ("", "peer-") for flag, file in
@@ -142,7 +144,9 @@ class DoctorAdviceTest(DoctorCase):
             "openssl x509 -x509toreq -in n3.crt -key n3.key -copy_extensions copy -ext subjectAltName | "
             "openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -days -1", shell=True, cwd=certs, timeout=30)
         (certs / "n3.crt").write_bytes(expired)
-        wait_for(lambda: "n3 has expired" in self.doctor(second, trust).stdout, "n3 to reload")
+        third.kill()  # A reload would not take it.
+        third.start()
+        wait_for(lambda: "n3 has expired" in self.doctor(second, trust).stdout, "n3 to start")
         self.follow(*self.expect(first, ["certificate-expiry"], trust), first)
         self.expect(third, [], trust)
 

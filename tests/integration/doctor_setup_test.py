@@ -39,7 +39,7 @@ class DoctorSetupTest(DoctorCase):
         node.start()
         wait_for(node.log_text, "the start")
         self.launcher = ["nsenter", "--user", "--net", "--preserve-credentials", f"--target={node.process.pid}"]
-        finding, = self.expect(node, ["no-tls"])
+        finding, *_ = self.expect(node, ["no-tls", "open-store", "no-backups"])
         self.assertEqual(finding["evidence"], f"It listens for clients on {client}, peers on {peer}.".replace("0.0.0.0", "*"))
         self.assertIn("--hosts", self.follow(finding, node))
 

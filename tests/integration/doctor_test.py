@@ -13,8 +13,8 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
-from doctor import DoctorCase
-from pki import TlsCluster, client_files
+from doctor import PROBLEMS_FOUND, DoctorCase
+from pki import TlsCluster, client_files, valid_between
 from rpc import Rpc, outcome
 from users import FAST, NO_USER, add_user, enable, login, password
 from version_test import VERSION
@@ -34,7 +34,8 @@ class DoctorTest(DoctorCase):
     def test_healthy_cluster_then_election_churn(self):
         nodes = self.start()
         done = wait_for(lambda: (run := self.doctor(nodes[0])).returncode == 0 and run, "exit code 0", seconds=90)
-        self.assertRegex(done.stdout, r"^( *[0-9a-f]+  (leader|follower) +n\d  \S+\n){3}\nNo problems found.\n$")
+        self.assertRegex(done.stdout, r"^( *[0-9a-f]+  (leader|follower) +n\d  \S+\n){3}\n"
+                                      r"Failure tolerance: 1 of 3 voters may fail.\n\nNo problems found.\n$")
         self.assertEqual(done.stdout.count(f"  {VERSION}\n"), 3)
         members = json.loads(self.doctor(nodes[0], "-w", "json").stdout)["members"]
         self.assertEqual([member["release"] for member in members], [VERSION] * 3)
@@ -45,6 +46,24 @@ class DoctorTest(DoctorCase):
         self.assertIn("leader", self.follow(finding, nodes[0]))
         self.assertRegex(self.doctor(nodes[0]).stdout,
                          r"\nWARNING \[election-churn\] .+\n  evidence: n\d saw \d+ leader .+\n  advice: .+\n  command: .+\n")
+
+    def test_whether_a_member_can_stop(self):
+        first, _, third = self.start()
+        wait_for(lambda: self.doctor(first, "--without=n2").returncode == 0, "n2 to be dispensable", seconds=60)
+        wait_for(lambda: first.metric("cairn_failure_tolerance") == 1, "a tolerance of 1")
+        for both in (["--without=n2,n3"], ["--without=n2", "--without=n3"]):
+            self.assertEqual(self.doctor(first, *both).returncode, PROBLEMS_FOUND)
+        unknown = self.doctor(first, "--without=n9")
+        self.assertNotIn(unknown.returncode, (0, PROBLEMS_FOUND))
+        self.assertIn("no member n9", unknown.stderr)
+        third.kill()
+        refused = self.doctor(first, "--without=n2")
+        self.assertEqual(refused.returncode, PROBLEMS_FOUND)
+        self.assertRegex(refused.stdout, "Do not stop n2. .* n3 did not report its state.")
+        wait_for(lambda: self.doctor(first, "--without=n3").returncode == 0, "n3 to be dispensable", seconds=60)
+        report = json.loads(self.doctor(first, "--without=n3", "-w", "json").stdout)
+        self.assertEqual((report["failure_tolerance"], report["without"]["safe"]), (0, True))
+        wait_for(lambda: first.metric("cairn_failure_tolerance") == 0, "a tolerance of 0")
 
     def test_a_stream_is_missing_only_if_it_is_not_redialled(self):
         first, *_ = self.start()
@@ -94,6 +113,8 @@ class DoctorTest(DoctorCase):
     def test_expired_certificate(self):
         first, _, third = self.start(TlsCluster())
         self.cluster.install(third, self.cluster.authority.issue("member", EXPIRED))
+        third.kill()  # A reload would not take it.
+        third.start()
         finding, = self.expect(first, ["certificate-expiry"])
         self.assertEqual((finding["severity"], finding["members"]), ("critical", ["n3"]))
         self.assertIn("was valid until 2020-01-02", finding["evidence"])
@@ -128,7 +149,7 @@ class DoctorTest(DoctorCase):
 
     def test_certificates_with_auth(self):
         cluster = TlsCluster(extra=FAST)
-        cluster.install(cluster.nodes[2], cluster.authority.issue("n3", ("-days", "3")))
+        cluster.install(cluster.nodes[2], cluster.authority.issue("n3", valid_between(-100, 3)))
         first, _, third = self.start(cluster)
         files = client_files(cluster)
         add_user(enable(first, files), "viewer", "READ")

@@ -12,7 +12,7 @@ import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from etcd_relay import EtcdRelay
 from migration import ETCD
-from pki import Authority, TlsCluster
+from pki import Authority, TlsCluster, valid_between
 from replace_etcd import cut_over, findings, follow_flags, status
 from rpc import Rpc, outcome
 from users import FAST, enable, login, password
@@ -44,7 +44,7 @@ class FollowConnection(unittest.TestCase):
         source.start()
         wait_for(lambda: "etcd-unreachable" in findings(self.node), "the finding")
         self.assertEqual(self.node.metric("cairn_migration_failing"), 1)
-        for issued, used in zip(authority.issue("client", ("-days", "5")), etcd.client_pair):
+        for issued, used in zip(authority.issue("client", valid_between(-100, 5)), etcd.client_pair):
             shutil.copy(issued, used)
         wait_for(lambda: outcome(new.Put, key=b"k") == "OK", "a write")
         self.assertIn("certificate-expiry", findings(self.node))

@@ -2,14 +2,17 @@
 
 import os
 import pathlib
+import signal
 import socket
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment
 from ctl import Background, ctl
+from pki import TlsCluster, client_context
 from programs import run, succeeds
 
 
@@ -54,6 +57,19 @@ class HostsFileTest(unittest.TestCase):
             old.close()
             self.hosts.write_text("127.0.0.1 alias\n")
             watch.expect(b"found")
+
+    def test_a_member_stops_while_it_looks_up_a_peers_name(self):
+        self.enterContext(unittest.mock.patch.dict(os.environ, RES_OPTIONS="timeout:30 attempts:5"))  # Outlasts wait().
+        with socket.socket(type=socket.SOCK_DGRAM) as dns, TlsCluster(nodes=1) as cluster:
+            dns.bind(("127.0.0.1", 53))
+            dns.settimeout(30)
+            [node] = cluster.nodes
+            context = client_context(cluster.ca, cluster.authority.issue("member", addresses=(), hosts=["peer.example.test"]))
+            host, port = node.peer.split(":")
+            with context.wrap_socket(socket.create_connection((host, int(port))), server_hostname=host):
+                dns.recv(512)
+                node.signal(signal.SIGTERM)
+                self.assertEqual(node.wait(), 0)
 
 
 if __name__ == "__main__":

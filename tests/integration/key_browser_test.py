@@ -3,12 +3,13 @@
 import collections
 import json
 import random
+import shutil
 import urllib.parse
 
 import suite
 from browser import MARKUP, PageTest
 from cluster import Cluster, cairnd_from_environment, wait_for
-from rpc import outcome
+from rpc import Rpc, outcome
 from users import FAST, add_user, enable, password, prefix
 
 # WebDriver's codes.
@@ -154,6 +155,41 @@ class KeyBrowserTest(PageTest):
         self.put("a", values[-1] + " ")
         self.go(f"keys?key=a&diff={revisions[-1]}")
         self.expect("del, ins", [values[-1], values[-1] + " "])
+
+    def test_a_change_within_a_long_line_is_marked(self):
+        first = self.put("a", f"{'x ' * 50_000}replicas=3 {'y ' * 50_000}é")
+        self.put("a", f"{'x ' * 50_000}replicas=5 {'y ' * 50_000}è")
+        self.go(f"keys?key=a&diff={first}")
+        self.expect("del mark", ["3", "é"])
+        self.expect("ins mark", ["5", "è"])
+        self.assertLess(len(self.texts("ins")[0]), 1000)
+        self.rpc.Compact(revision=self.put("other"))
+        self.browser.refresh()
+        self.expect("#key-value", f"Revision {first} was compacted")
+
+    def test_a_recreated_cluster_replaces_what_is_shown(self):
+        self.put("a", "old")
+        self.go("keys?key=a")
+        self.expect(".value", ["old"])
+        self.node.kill()
+        shutil.rmtree(self.node.data)
+        self.node.start()
+        self.cluster.wait_ready()
+        self.rpc = Rpc(self.node.client)
+        self.put("a", "new")
+        self.expect(".value", ["new"])
+
+    def test_an_empty_search_says_what_to_try(self):
+        self.go("keys")
+        self.expect("#key-advice", "cairnctl put")
+        self.put("/app/a")
+        self.go("keys?prefix=app/")
+        self.click("#key-advice a", "/app/")
+        self.expect(NAMES, ["a"])
+        self.expect("#key-advice p", [])
+        for view in ("lease", "lock"):
+            self.go(f"{view}s?prefix=none")
+            self.expect(f"#{view}-count", "shorten it")
 
     def delete(self, key, **fields):
         return self.rpc.DeleteRange(key=key.encode(), **fields).header.revision

@@ -1,6 +1,7 @@
 """Tokens, certificates, the audit log, and users through restarts and backups."""
 
 import base64
+import contextlib
 import hmac
 import http.client
 import json
@@ -15,10 +16,13 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import CAIRNCTL
+from peer_proxy import PeerProxies
 from pki import Authority, TlsCluster, client_files
 from programs import run_program
 from rpc import Rpc, outcome
 from users import BAD_LOGIN, BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, password, prefix
+
+SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=1"]
 
 
 def hs256(secret, algorithm="HS256", **claims):
@@ -234,6 +238,42 @@ class Login(unittest.TestCase):
                         "--initial-advertise-peer-urls", node.peer_url)
             start(flags, clone=False)
             self.assertEqual(outcome(Rpc(node.client, original.metadata).Put, key=b"k"), BAD_TOKEN)
+
+    def test_a_logout_ends_one_token_on_all_members(self):
+        node = self.start(nodes=3)
+        ended, other = enable(node), login(node, "root")
+        wait_for(lambda: node.metric("cairn_failure_tolerance") == 1, "streams to both peers")
+        self.assertTrue(ended.Logout().ended)
+        for member in self.cluster.nodes:
+            Rpc(member.client, other.metadata).Range(key=b"k")  # It has applied the logout.
+            self.assertEqual(outcome(Rpc(member.client, ended.metadata).Range, key=b"k"), BAD_TOKEN)
+
+    def test_a_member_that_skips_a_logout_with_a_snapshot_rejects_the_token(self):
+        cluster = self.cluster = Cluster(cairnd_from_environment(), extra=[*FAST, *SHORT_LOG])
+        proxies = self.enterContext(contextlib.closing(PeerProxies(cluster)))
+        leader = self.enterContext(cluster).leader()
+        behind = cluster.nodes[cluster.nodes.index(leader) - 1]
+        ended, other = enable(leader), login(leader, "root")
+        stale = Rpc(behind.client, ended.metadata)
+        stale.Range(key=b"k")
+        proxies.dropped = {pair for node in cluster.nodes for pair in ((node, behind), (behind, node))}
+        wait_for(lambda: leader.metric("cairn_failure_tolerance") == 0, "the leader to lose the member")
+        ended.Logout()
+        points = leader.metric("cairn_raft_snapshot_points_total")
+        wait_for(lambda: other.Put(key=b"k") and leader.metric("cairn_raft_snapshot_points_total") > points + 3, "a cut log", 90)
+        proxies.dropped = set()
+        wait_for(lambda: behind.metric("cairn_raft_snapshots_installed_total"), "a snapshot", 60)
+        cluster.wait_ready()
+        self.assertEqual(outcome(stale.Put, key=b"k"), BAD_TOKEN)
+
+    def test_a_certificate_without_a_common_name_is_the_user_of_its_only_uri(self):
+        cluster = self.cluster = self.enterContext(TlsCluster(nodes=1, extra=FAST, client_name="root"))
+        node, uri = cluster.nodes[0], "spiffe://example.org/web"
+        add_user(enable(node, client_files(cluster)), uri)
+        for name, uris, expected in ((None, [uri], "OK"), ("other", [uri], DENIED), (None, [uri, "spiffe://b"], DENIED),
+                                     (None, ["root"], DENIED)):
+            rpc = Rpc(node.client, files=(cluster.ca, *cluster.authority.issue(name, uris=uris)))
+            self.assertEqual(outcome(rpc.Put, key=f"{uri}/k".encode()), expected, (name, uris))
 
     def test_certificates(self):
         cluster = self.cluster = self.enterContext(TlsCluster(nodes=1, extra=FAST, client_name="root"))

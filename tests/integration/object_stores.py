@@ -53,8 +53,8 @@ class Store:
         self.call("get", name, self.scratch)
         return self.scratch.read_bytes()
 
-    def list(self, prefix="", after=""):
-        return self.call("list", prefix, after)
+    def list(self, prefix=""):
+        return self.call("list", prefix)
 
 
 class StoreTest(unittest.TestCase):
@@ -109,9 +109,7 @@ class Contract:
             store.put(name)
         store.call("discard", "", 0)
         for prefix in ("", "a", "a/", "a/b/", "a/b/2", "x/"):
-            for after in ("", "a/b/0", "a/b/1", "a/c/1", "d"):
-                expected = [name for name in names if name.startswith(prefix) and name > after]
-                self.assertEqual(store.list(prefix, after), expected, (prefix, after))
+            self.assertEqual(store.list(prefix), [name for name in names if name.startswith(prefix)], prefix)
         self.assertEqual(store.call("folders", ""), ["a", "b", "c"])
         self.assertEqual(store.call("folders", "a/"), ["b", "c"])
 

@@ -1,14 +1,16 @@
 """What a user may do, through every RPC that reaches keys."""
 
 import base64
+import hashlib
 import http.client
 import json
 import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
+from ctl import ctl
 from rpc import METHODS, Rpc, outcome
-from users import BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, prefix
+from users import BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, password, prefix
 
 SECRET = {"key": b"secret"}
 DENIED_INSIDE = "UNKNOWN etcdserver: permission denied"
@@ -53,6 +55,43 @@ class Permissions(unittest.TestCase):
         self.assertEqual([outcome(call) for call in (user.Alarm, user.Status, user.MemberList)], ["OK"] * 3)
         self.assertEqual(user.UserGet(name="plain").roles, ["plain"])
         self.assertEqual(user.RoleGet(role="plain").perm[0].key, b"plain/")
+
+    def allowed_beyond_a_plain_user(self, name, **permission):
+        plain, user = self.user(f"without-{name}"), self.user(name)
+        self.root.RoleGrantPermission(name=name, perm={"permType": "READWRITE", **permission})
+        self.assertEqual(outcome(user.Alarm, action="ACTIVATE", alarm="NOSPACE"), DENIED)
+        for call in (user.Range, user.Put, user.DeleteRange, user.Changes):
+            self.assertEqual(outcome(call, **SECRET), DENIED)
+        calls = {method: {} for method in METHODS.keys() - {"Logout", "Watch", "Lock", "Campaign", "Observe", "Pipeline"}}
+        calls["Alarm"] = {"action": "DEACTIVATE", "alarm": "NOSPACE"}
+        denied = [method for method, fields in calls.items() if outcome(getattr(plain, method), **fields) == DENIED]
+        return {method for method in denied if outcome(getattr(user, method), **calls[method]) != DENIED}
+
+    def test_each_right_allows_only_its_methods(self):
+        self.assertEqual(self.allowed_beyond_a_plain_user("job", key=b"cairn:right:backup"), {"Snapshot"})
+        self.assertEqual(self.allowed_beyond_a_plain_user("pager", key=b"cairn:right:on-call"),
+                         {"Alarm", "Defragment", "Digest", "MoveLeader", "SlowRequests"})
+
+    def test_a_range_gives_no_right(self):
+        for name, key in (("wide", b"c"), ("begins", b"cairn:right:backup")):
+            self.assertEqual(self.allowed_beyond_a_plain_user(name, key=key, range_end=b"d"), set())
+
+    def test_the_person_on_call_checks_members_without_their_digests(self):
+        user = self.user("checker")
+        self.root.RoleGrantPermission(name="checker", perm={"key": b"cairn:right:on-call"})
+        blinded = user.Digest()
+        plain = self.root.Digest(index=blinded.index).digest
+        self.assertEqual(blinded.digest.to_bytes(8), hashlib.sha256(plain.to_bytes(8)).digest()[:8])
+        self.assertIn(b"as the others", ctl(self.node.client, f"--user=checker:{password('checker')}", "check"))
+
+    def test_the_person_on_call_disarms_an_alarm(self):
+        user = self.user("nights")
+        self.root.RoleGrantPermission(name="nights", perm={"key": b"cairn:right:on-call"})
+        self.root.Alarm(action="ACTIVATE", alarm="NOSPACE", memberID=1)
+        user.Alarm(action="DEACTIVATE", alarm="NOSPACE", memberID=1)
+        self.assertEqual(list(user.Alarm().alarms), [])
+        self.root.UserRevokeRole(name="nights", role="nights")
+        self.assertEqual(outcome(user.Defragment), DENIED)
 
     def test_reads(self):
         user = self.user("reader", "READ")

@@ -1,5 +1,6 @@
 """Certificates made by the openssl program, so that the tests do not depend on cairn's own, and clusters that use them."""
 
+import datetime
 import pathlib
 import secrets
 import shutil
@@ -10,6 +11,13 @@ from cluster import Cluster, cairnd_from_environment, wait_for
 from programs import run
 
 HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+
+
+def valid_between(start, end):
+    """For Authority.issue(). Both are days from now."""
+    now = datetime.datetime.now(datetime.UTC)
+    first, last = (f"{now + datetime.timedelta(days):%Y%m%d%H%M%SZ}" for days in (start, end))
+    return "-startdate", first, "-enddate", last
 
 
 class Authority:
@@ -36,10 +44,11 @@ class Authority:
     def ca(self, *arguments):
         self.openssl("ca", "-batch", "-config", "config", *arguments)
 
-    def issue(self, name, validity=("-days", "100"), addresses=("127.0.0.1",)):
+    def issue(self, name, validity=("-days", "100"), addresses=("127.0.0.1",), uris=(), hosts=()):
         """The paths of a new certificate for these addresses and of its key. `name` is the common name, or None."""
         certificate, key = (str(self.directory / f"{secrets.token_hex(4)}.{kind}") for kind in ("crt", "key"))
-        names = ",".join(f"IP:{address}" for address in addresses)
+        names = ",".join([*(f"IP:{address}" for address in addresses), *(f"URI:{uri}" for uri in uris),
+                          *(f"DNS:{host}" for host in hosts)])
         self.request(name, "-addext", f"subjectAltName={names}", "-keyout", key, "-out", "request")
         self.ca("-notext", "-in", "request", "-out", certificate, *validity)
         return certificate, key

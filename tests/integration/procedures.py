@@ -31,7 +31,7 @@ class Block:
 
     def on(self, host, example=1):
         """Edits a block for member `example` as the pages tell the reader to: own name and address, same member list."""
-        script = re.sub(rf"(ETCD_NAME=|--name |member add )n{example}", rf"\g<1>{host.name}", self.script)
+        script = re.sub(rf"(ETCD_NAME=|--name |member add |--without )n{example}", rf"\g<1>{host.name}", self.script)
         script = script.replace(f"192.0.2.{example}", f"192.0.2.{host.number}")
         return Block(re.sub(rf"(URLS=https?://|-urls[ =]https?://|certs/)n{example}\.example", rf"\g<1>{host.address}", script),
                      self.shown)
@@ -86,6 +86,7 @@ class Procedures(unittest.TestCase):
         # doctor is the last command of its blocks. Whether it finds a problem depends on the machine's speed.
         if not (code == DOCTOR_FOUND_PROBLEMS and block.script.endswith("cairnctl doctor\n")):
             self.assertEqual(code, 0, f"on {host.name}:\n{block.script}\n{output}\nIts log ends:\n{host.journal()[-3000:]}")
+        self.assertNotIn("Do not stop", output)  # A failure before `&&` does not end the shell.
         self.assert_shown(block, output)
         return output
 
@@ -241,7 +242,7 @@ class Procedures(unittest.TestCase):
 
     def add_and_remove(self):
         settings, add, grow, start, check = self.blocks("Add a member")
-        stop, remove, shrink = self.blocks("Remove a member")
+        remove, shrink, stop = self.blocks("Remove a member")
         host = self.hosts[3]
         if self.tls:
             self.run_block(self.blocks("Use TLS")[0].replace("n1.example,n2.example,n3.example", host.address))
@@ -251,10 +252,10 @@ class Procedures(unittest.TestCase):
         self.run_block(start, host)
         self.wait_for_voters(self.hosts)
         self.run_block(check)
-        self.run_block(stop, host)
         self.run_block(remove)
         if self.self_managed:
             self.run_block(shrink)
+        self.run_block(stop, host)
         self.wait_for_voters(self.members)
 
     def prepare_backup_volume(self):

@@ -18,7 +18,9 @@ BACKUP = "cairn_backup_last_success_timestamp_seconds"
 INTERVAL = "cairn_backup_interval_seconds"
 STARTED = "process_start_time_seconds"
 CASES = [
-    ("MemberDown", {"up": ("0", "1")}),
+    ("MemberDown", {"up": ("0", "1"), 'up instance="b"': ("1",) * 2, 'up instance="c"': ("1",) * 2}),
+    ("ClusterDown", {"up": ("0", "1"), 'up instance="b"': ("0", "1"), 'up instance="c"': ("1",) * 2}),
+    ("ClusterMissing", {"up": ("1x30 stale", "1x58 stale")}),
     ("NoLeader", {"etcd_server_has_leader": ("0", "1x58 0 0")}),
     ("PeerDisconnected", {"etcd_network_active_peers": ("0", "1")}),
     ("MemberDegraded", {"cairn_member_degraded": ("1", "0")}),
@@ -51,6 +53,8 @@ CASES = [
                          'grpc_server_handled_total grpc_type="unary",grpc_code="NotFound"': ("0+90x60",) * 2}),
     ("SlowWatchers", {"etcd_debugging_mvcc_slow_watcher_total": ("1", "0x55 1x4")}),
     ("CertificateExpiring", {EXPIRY: (str(29 * 86400), str(31 * 86400))}),
+    ("CertificateExpiring", {EXPIRY: ("7200",) * 2, EXPIRY.replace("expiry", "warning"): ("3000", "6000")}),
+    ("AuditFailing", {"cairn_audit_failing": ("1", "0")}),
     ("TlsReloadFailing", {"cairn_tls_reload_failing": ("1", "0")}),
     ("TakeoverFailing", {"cairn_migration_failing": ("1", "0")}),
     ("MixedVersions", {'cairn_build_info version="1"': ("1", "1x30 stale"), 'cairn_build_info version="2"': ("1", "1")}),
@@ -76,10 +80,12 @@ def input_series(series, values):
 
 
 def unit_test(alert, series, fires):
+    firing = [alert, "MemberDown"] if alert == "ClusterDown" else [alert]
     return {"name": f"{alert} {'fires' if fires else 'is silent'}", "interval": "1m",
             "input_series": [input_series(name, values[0 if fires else 1]) for name, values in series.items()],
-            "promql_expr_test": [{"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "60m",
-                                  "exp_samples": [{"labels": f'{{alertname="Cairn{alert}"}}', "value": 1}] * fires}]}
+            "promql_expr_test": [{"expr": 'group by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "60m",
+                                  "exp_samples": [{"labels": f'{{alertname="Cairn{each}"}}', "value": 1}
+                                                  for each in firing if fires]}]}
 
 
 @unittest.skipUnless(shutil.which("promtool"), "needs promtool")

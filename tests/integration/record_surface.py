@@ -15,7 +15,7 @@ from version_test import RELEASES, ROOT, version_text
 
 def facts(release: str, root: pathlib.Path, cairnd: str, cairnctl: str) -> set[str]:
     found = sources.variable_facts(root) | sources.header_facts(root)
-    found |= flags.of_cairnd(flags.page_of(root, "configuration.md")) | flags.of_cairnctl(flags.page_of(root, "cli.md"))
+    found |= flags.of_cairnd(flags.page_of(root, "configuration.md")) | flags.of_cairnctl(cairnctl)
     found |= member.metric_facts(cairnd, release) | member.route_facts(cairnd, root) | commands.facts(cairnd, cairnctl)
     return found | chart.facts(HELMS[0], root / "deploy/helm/cairn")
 

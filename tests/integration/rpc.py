@@ -12,7 +12,7 @@ from pki import grpc_channel
 
 FILES = ["etcd/rpc.proto", "etcd/v3lock.proto", "etcd/v3election.proto", "cairn/members.proto", "cairn/session.proto",
          "cairn/member_changes.proto", "cairn/diagnosis.proto", "cairn/history.proto", "cairn/usage.proto", "otlp/trace.proto",
-         "cairn/archive.proto"]
+         "cairn/archive.proto", "cairn/tokens.proto"]
 POOL = descriptor_pool.DescriptorPool()
 for described in descriptor_pb2.FileDescriptorSet.FromString(subprocess.check_output(
         ["protoc", "--include_imports", "-o/dev/stdout", *FILES], cwd=pathlib.Path(__file__).parents[2] / "proto")).file:

@@ -170,7 +170,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def list(self):
         prefix, entries = self.query["prefix"], {}
-        after = self.query.get("continuation-token", self.query.get("start-after", "")).removeprefix("+/=")
+        after = self.query.get("continuation-token", "").removeprefix("+/=")
         for key, data in sorted(self.server.objects.items()):
             folder = key[:key.find("/", len(prefix)) + 1] if "delimiter" in self.query else ""
             name = folder or key

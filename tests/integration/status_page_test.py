@@ -12,7 +12,8 @@ from browser import MARKUP, PageTest, start_browser
 from cluster import Cluster, cairnd_from_environment, wait_for
 from pki import TlsCluster, client_files
 from programs import run_program
-from users import FAST, add_user, enable, password
+from rpc import Rpc, outcome
+from users import BAD_TOKEN, FAST, add_user, enable, password
 
 
 class OtherSite(http.server.BaseHTTPRequestHandler):
@@ -28,7 +29,8 @@ class StatusPageTest(PageTest):
         rpc = self.open(Cluster(cairnd_from_environment()))
         self.expect("#members th", ["n1", "n2", "n3"])
         self.expect("#members .leader", ["leader"])
-        wait_for(lambda: rpc.Put(key=b"k") and self.texts("#figures b")[1] != "0", "a request rate")
+        self.expect("#figures b", "1 of 3")
+        wait_for(lambda: rpc.Put(key=b"k") and self.texts("#figures b")[2] != "0", "a request rate")
         self.assertEqual(len(self.texts("figure > svg > .curve[d^=M]")), 3 + 1 + 3)  # Only n1 has request latencies.
         rpc.Alarm(action="ACTIVATE", alarm="NOSPACE")
         self.expect("#figures b", "NOSPACE")
@@ -43,6 +45,20 @@ class StatusPageTest(PageTest):
         self.cluster.nodes[0].kill()
         self.expect("#state", ["No data"])
         self.expect("#watch-state", "Stopped")
+
+    def test_a_login_gives_advice_and_a_logout_ends_the_token(self):
+        self.open(Cluster(cairnd_from_environment(), nodes=1, extra=FAST))
+        node = self.cluster.nodes[0]
+        enable(node).UserAdd(name="roleless", password="p")
+        self.submit(user="roleless", password="wrong")
+        self.expect("#login-advice", "cairnctl user add")
+        self.submit(user="roleless", password="p")
+        self.click("#views a", "Keys")
+        self.expect("p", "ask root for a role")
+        rpc = Rpc(node.client, [("token", self.browser.execute_script("return sessionStorage.getItem(TOKEN)"))])
+        self.assertEqual(outcome(rpc.Status), "OK")
+        self.click("#logout")
+        wait_for(lambda: outcome(rpc.Status) == BAD_TOKEN, "the token to end")
 
     def test_every_view_names_the_cluster(self):
         rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=FAST))

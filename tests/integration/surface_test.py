@@ -23,7 +23,7 @@ class SurfaceTest(SurfaceCase):
         self.assert_kept(["cairnd-flag"], flags.of_cairnd(flags.page_of(ROOT, "configuration.md")))
 
     def test_commands_and_flags_of_cairnctl(self):
-        self.assert_kept(["cairnctl-command", "cairnctl-flag"], flags.of_cairnctl(flags.page_of(ROOT, "cli.md")))
+        self.assert_kept(["cairnctl-command", "cairnctl-flag"], flags.of_cairnctl(os.environ["CAIRNCTL"]))
 
     def test_variables(self):
         self.assert_kept(["variable"], sources.variable_facts(ROOT))

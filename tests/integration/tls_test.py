@@ -12,7 +12,7 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
-from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context
+from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context, valid_between
 from programs import run
 
 
@@ -186,7 +186,7 @@ class TlsTest(unittest.TestCase):
             wait_for_log(node, "previous ones stay in force.*port=client.*truncated")
             self.assertEqual(node.metric('cairn_tls_reload_failing{port="client"}'), 1)
             self.assertNotIn("expires soon", node.log_text())
-            cluster.install(node, cluster.authority.issue("member", ("-days", "2")))
+            cluster.install(node, cluster.authority.issue("member", valid_between(-100, 2)))
             wait_for_log(node, "expires soon.*port=client")
             expiry = node.metric(f'cairn_tls_certificate_expiry_timestamp_seconds{{port="client",file="{file}"}}')
             self.assertAlmostEqual(expiry, time.time() + 2 * 86400, delta=3600)

@@ -16,6 +16,11 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
   if (clock == CLOCK_REALTIME) time->tv_sec += OFFSET;
   return result;
 }
+time_t time(time_t* result) {
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  return result ? *result = now.tv_sec : now.tv_sec;
+}
 int gettimeofday(struct timeval* time, void* zone) {
   struct timespec now;
   clock_gettime(CLOCK_REALTIME, &now);

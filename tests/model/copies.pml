@@ -1,6 +1,6 @@
 /*
  * Two directories with one member's identity, and the two other voters, which decide whose process they admit
- * (docs/adr/0037-supervisor.md).
+ * (docs/internals/membership.md).
  *
  * Host 0 has the original. Host 1 gets a copy at any time, and may have another token. A move is a copy whose
  * original has stopped, with or without `member update`. Any host or peer may lose power, the peers may be cut off

@@ -1,5 +1,5 @@
 /*
- * Founding, joining and replacing members while disks are wiped or rolled back (docs/adr/0034-lineage.md).
+ * Founding, joining and replacing members while disks are wiped or rolled back (docs/internals/membership.md).
  *
  * Raft is assumed: in one step, a quorum elects the member with the latest log and commits an entry. Entries
  * are numbered in that order and form a tree, and a log is the path to its last entry. Each step picks the

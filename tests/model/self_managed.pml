@@ -1,5 +1,5 @@
 /*
- * Members that found, replace and resize their cluster without commands (docs/adr/0035-self-managed-membership.md).
+ * Members that found, replace and resize their cluster without commands (docs/internals/membership.md).
  *
  * As in membership.pml, Raft is assumed: one step elects a leader and commits an entry with any majority of the
  * running voters. Incarnations and lineage are left out, so these rules have to be safe without them.

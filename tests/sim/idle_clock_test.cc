@@ -1,4 +1,5 @@
-// The bounds of ADR 8 in a cluster whose lease clock runs without entries. Times are in milliseconds.
+// The bounds of docs/internals/leases.md in a cluster whose lease clock runs without entries. Times are in
+// milliseconds.
 
 #include <gtest/gtest.h>
 

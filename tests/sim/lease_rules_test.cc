@@ -1,5 +1,5 @@
-// The four rules of ADR 8, from the view of holders that renew as etcd's Go client does. The Oracle checks
-// the second one in every test.
+// The four rules of docs/internals/leases.md, from the view of holders that renew as etcd's Go client does.
+// The Oracle checks the second one in every test.
 
 #include <gtest/gtest.h>
 

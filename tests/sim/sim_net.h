@@ -24,8 +24,8 @@ class SimNet {
     SimClock::Micros delay_min = 200;
     SimClock::Micros delay_max = 1000;
   };
-  // A member's access line. Streams that cross one are paced (ADR 43): bulk data waits for the line in order,
-  // and other messages overtake it.
+  // A member's access line. Streams that cross one are paced (docs/internals/raft.md): bulk data waits for
+  // the line in order, and other messages overtake it.
   struct Line {
     SimClock::Micros delay = 0;
     std::uint64_t bytes_per_second = 0;

@@ -1,6 +1,6 @@
 """No source has a using-declaration that it does not need.
 
-clang-tidy looks for those in the file that it is given alone, and it is given groups (ADR 17).
+clang-tidy looks for those in the file that it is given alone, and it is given groups (docs/internals/architecture.md).
 
 usage: unused_usings.py ROOT
 """

@@ -68,8 +68,10 @@ absl::Status StartChild(jepsen::Process& child) {
 
 }  // namespace
 
-absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command, const std::string& log) {
-  jepsen::Process child({.command = command, .log = log, .mode = jepsen::ProcessMode::kDetached});
+absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command,
+                                    const std::vector<std::string>& variables, const std::string& log) {
+  jepsen::Process child(
+      {.command = command, .log = log, .environment = variables, .mode = jepsen::ProcessMode::kDetached});
   CAIRN_RETURN_IF_ERROR(StartChild(child));
   return child.pid();
 }

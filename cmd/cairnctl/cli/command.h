@@ -71,7 +71,7 @@ extern const CliCommand kUserAddCommand, kUserDeleteCommand, kUserGetCommand, kU
     kUserPasswdCommand, kUserGrantRoleCommand, kUserRevokeRoleCommand;
 extern const CliCommand kRoleAddCommand, kRoleDeleteCommand, kRoleGetCommand, kRoleListCommand,
     kRoleGrantPermissionCommand, kRoleRevokePermissionCommand;
-extern const CliCommand kCertInitCommand, kCertIssueCommand, kCertRenewCommand;
+extern const CliCommand kCertInitCommand, kCertIssueCommand, kCertRenewCommand, kCertRevokeCommand;
 extern const CliCommand kClusterUpCommand, kClusterStatusCommand, kClusterDownCommand, kClusterEnvCommand,
     kClusterKillCommand, kClusterRestartCommand, kClusterLogsCommand, kClusterResizeCommand;
 extern const CliCommand kFileHashCommand, kVersionCommand, kCompletionCommand;

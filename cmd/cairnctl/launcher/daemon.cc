@@ -55,12 +55,13 @@ std::optional<pid_t> Daemon::RunningPid() const {
   return pid;
 }
 
-absl::StatusOr<pid_t> Daemon::Start(const std::string& program, const std::vector<std::string>& flags) const {
+absl::StatusOr<pid_t> Daemon::Start(const std::string& program, const std::vector<std::string>& flags,
+                                    const std::vector<std::string>& variables) const {
   std::vector<std::string> command = {SiblingOrName(program)};
   command.insert(command.end(), identity.begin(), identity.end());
   command.insert(command.end(), flags.begin(), flags.end());
   CAIRN_RETURN_IF_ERROR(EnsureDirectory(log.parent_path()));
-  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, StartDetached(command, log.string()));
+  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, StartDetached(command, variables, log.string()));
   if (absl::Status written = WriteSmallFile(pid_file, std::to_string(pid)); !written.ok()) {
     kill(pid, SIGKILL);  // No later command could find it.
     return written;

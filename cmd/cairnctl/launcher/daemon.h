@@ -21,7 +21,8 @@ struct Daemon {
 
   std::optional<pid_t> RunningPid() const;
   // Looks for `program` beside cairnctl, then on PATH. `flags` follow the identity.
-  absl::StatusOr<pid_t> Start(const std::string& program, const std::vector<std::string>& flags) const;
+  absl::StatusOr<pid_t> Start(const std::string& program, const std::vector<std::string>& flags,
+                              const std::vector<std::string>& variables = {}) const;
   // Does nothing if it is not running.
   absl::Status Signal(int signal) const;
   // Whether it has exited in time. If so, its ports and file locks are free.

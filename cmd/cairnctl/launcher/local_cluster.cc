@@ -15,6 +15,7 @@
 #include "jepsen/cluster/ports.h"
 #include "kv/client/server_error.h"
 #include "kv/tls/certificate_directory.h"
+#include "kv/tls/names.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -49,6 +50,8 @@ absl::StatusOr<std::vector<std::string>> LocalNodeFlags(const ClusterLayout& lay
   CAIRN_ASSIGN_OR_RETURN(const auto mutual, jepsen::PrepareMutualTls(layout.certificates(), "127.0.0.1"));
   flags.insert(flags.end(), mutual.server_flags.begin(), mutual.server_flags.end());
   flags.push_back(fmt::format("--peer-cert-allowed-cn={}", kv::tls::kMemberCommonName));
+  for (const char* port : {"client", "peer"})
+    flags.push_back(fmt::format("--{}-crl-file={}/ca.crl", port, layout.certificates()));
   return flags;
 }
 
@@ -181,7 +184,9 @@ absl::Status LaunchedCluster::EnsureProxy() const {
 
 absl::Status LaunchedCluster::StartNode(int node) const {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> flags, LocalNodeFlags(layout_, node));
-  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, layout_.Node(node).Start("cairnd", flags));
+  // The node reports it, so that the commands that `doctor` suggests act on this cluster.
+  const std::string directory = "CAIRN_CLUSTER_DIR=" + layout_.directory.string();
+  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, layout_.Node(node).Start("cairnd", flags, {directory}));
   report_(fmt::format("node {}: pid {}, clients {}, peers 127.0.0.1:{}", node, pid, layout_.Endpoint(node),
                       layout_.peer_port(node)));
   return absl::OkStatus();

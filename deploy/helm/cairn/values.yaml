@@ -108,7 +108,7 @@ restore:
   from: ""
   # A claim that all pods can mount, at /restore.
   existingClaim: ""
-  # A Secret with the key "key", for an encrypted archive.
+  # A Secret with the key "key", for an encrypted archive or backup.
   keySecret: ""
   # A revision in quotes, an RFC 3339 time or a duration. The default is the newest state.
   to: ""

@@ -1,96 +1,12 @@
 #include "kv/api/access/access_control.h"
 
-#include <absl/time/clock.h>
-#include <fcntl.h>
-#include <fmt/format.h>
-#include <google/protobuf/message.h>
-#include <google/protobuf/util/json_util.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <charconv>
-#include <nlohmann/json.hpp>
-#include <system_error>
 
 #include "etcd/rpc.pb.h"
 #include "kv/apply/authorize.h"
-#include "kv/model/text.h"
 #include "raft/base/status.h"
-#include "raft/base/unique_fd.h"
-#include "raft/json/json.h"
 
 namespace cairn::kv::api {
-namespace {
-
-constexpr std::size_t kMaxDescriptionBytes = 8 << 10;
-constexpr std::size_t kMaxAuditedKeyBytes = 128;
-
-UniqueFd OpenForAppend(const std::string& path) {
-  return UniqueFd(::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600));
-}
-
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const std::string& path) {
-  if (OpenForAppend(path).valid()) return std::unique_ptr<AuditLog>(new AuditLog(path));
-  return absl::InvalidArgumentError(
-      fmt::format("cannot open {}: {}", path, std::generic_category().message(errno)));
-}
-
-bool AuditLog::AdmitDenial() {
-  const auto now = std::chrono::steady_clock::now();
-  const absl::MutexLock lock(&mu_);
-  if (now - second_began_ >= std::chrono::seconds(1)) {
-    second_began_ = now;
-    denials_ = 0;
-  }
-  return ++denials_ <= kDenialsPerSecond;
-}
-
-void AuditLog::Append(const Record& record) {
-  if (record.denied && !AdmitDenial()) {
-    ++dropped_;
-    return;
-  }
-  using Json = nlohmann::ordered_json;
-  const char* const failure = record.denied ? "denied" : "error";
-  Json json = {{"time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone())},
-               {"method", record.method},
-               {"user", record.user},
-               {"address", record.address},
-               {"result", record.result.ok() ? "ok" : failure}};
-  if (!record.result.ok()) json["error"] = MessageOf(record.result);
-  if (!record.key.empty()) json["key"] = EscapeInvalidUtf8(record.key.substr(0, kMaxAuditedKeyBytes));
-  if (Json request = ParseJson<Json>(record.request); !request.is_discarded())
-    json["request"] = std::move(request);
-  const bool queued = writer_.Run([this, line = DumpJson(json, {.ascii = true}) + "\n"] {
-    if (::write(OpenForAppend(path_).get(), line.data(), line.size()) != std::ssize(line)) ++dropped_;
-  });
-  if (!queued) ++dropped_;
-}
-
-std::string DescribeRequest(const MethodInfo& method, std::string_view bytes) {
-  namespace protobuf = google::protobuf;
-  const protobuf::MethodDescriptor* const descriptor =
-      protobuf::DescriptorPool::generated_pool()->FindMethodByName(
-          fmt::format("{}.{}", method.service, method.name));
-  if (descriptor == nullptr) return "";
-  const std::unique_ptr<protobuf::Message> request(
-      protobuf::MessageFactory::generated_factory()->GetPrototype(descriptor->input_type())->New());
-  if (!request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return "";
-  request->DiscardUnknownFields();
-  for (const char* secret : {"password", "hashedPassword"}) {
-    const protobuf::FieldDescriptor* const field = descriptor->input_type()->FindFieldByName(secret);
-    if (field != nullptr) request->GetReflection()->ClearField(request.get(), field);
-  }
-  if (request->ByteSizeLong() > kMaxDescriptionBytes)
-    return fmt::format(R"({{"omitted_bytes":{}}})", request->ByteSizeLong());
-  protobuf::util::JsonPrintOptions options;
-  options.preserve_proto_field_names = true;
-  std::string json;
-  return protobuf::util::MessageToJsonString(*request, &json, options).ok() ? json : "";
-}
-
 namespace {
 
 bool IsLeaseRenewal(const AccessRule& rule) { return rule.path == "/etcdserverpb.Lease/LeaseKeepAlive"; }
@@ -107,6 +23,11 @@ absl::Status CheckAgainstState(const auth::State& state, const CallerIdentity& c
   CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(state, caller.principal));
   if (level == AccessLevel::kUnlisted) return auth::PermissionDenied();
   if (level == AccessLevel::kUser || rights.unrestricted()) return absl::OkStatus();
+  if (level == AccessLevel::kBackup || level == AccessLevel::kOnCall) {
+    const bool has_right =
+        rights.Has(level == AccessLevel::kBackup ? auth::kBackupRight : auth::kOnCallRight);
+    return has_right ? absl::OkStatus() : auth::PermissionDenied();
+  }
   if (level == AccessLevel::kRoot || !requirement) return auth::PermissionDenied();
   CAIRN_ASSIGN_OR_RETURN(const bool allowed, requirement(rights));
   return allowed ? absl::OkStatus() : auth::PermissionDenied();
@@ -140,10 +61,10 @@ CallerIdentity AccessControl::OwnerOf(std::string_view token) const {
 
 CallerIdentity AccessControl::Identify(const CallContext& context) const {
   if (!context.metadata.token.empty()) return OwnerOf(context.metadata.token);
-  const std::optional<std::string>& common_name = context.connection->common_name;
-  if (!deps_.identify_by_certificate || !common_name) return {};
-  if (common_name->empty()) return {.error = auth::PermissionDenied()};
-  return {.principal = {.user = *common_name}};
+  const std::optional<std::string>& name = context.connection->certificate;
+  if (!deps_.identify_by_certificate || !name || context.connection->is_gateway) return {};
+  if (name->empty()) return {.error = auth::PermissionDenied()};
+  return {.principal = {.user = *name}};
 }
 
 AccessControl::AuthResult AccessControl::Authenticate(const CallContext& context) const {
@@ -181,7 +102,7 @@ absl::Status AccessControl::AuthorizeHttp(std::string_view path, std::string_vie
   const CallerIdentity caller =
       deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : CallerIdentity();
   absl::Status status = Check(caller, rule.level);
-  Record(rule, caller, address, status);
+  Record(rule, caller, {.address = address, .result = status});
   return status;
 }
 
@@ -206,20 +127,22 @@ std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view
   return RuleFor(method).audited || info.service == services::kAuth ? DescribeRequest(info, request) : "";
 }
 
-void AccessControl::Record(const AccessRule& rule, const CallerIdentity& caller, std::string_view address,
-                           const absl::Status& result, std::string_view request, std::string_view key) {
-  const bool denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
-                                       result == auth::UserHasNoPassword());
-  if (denied) ++denials_;
-  if (denied && IsLeaseRenewal(rule) && auth::NeedsLogin(result)) ++unauthenticated_renewals_;
-  if (deps_.audit_log == nullptr || !(denied || rule.audited)) return;
-  deps_.audit_log->Append({.method = rule.path,
-                           .user = caller.principal.user,
-                           .address = address,
-                           .request = request,
-                           .result = result,
-                           .denied = denied,
-                           .key = key});
+void AccessControl::Record(const AccessRule& rule, const CallerIdentity& caller, AuditRecord record) {
+  const absl::Status& result = record.result;
+  record.denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
+                                   result == auth::UserHasNoPassword());
+  if (record.denied) ++denials_;
+  if (record.denied && IsLeaseRenewal(rule) && auth::NeedsLogin(result)) ++unauthenticated_renewals_;
+  if (deps_.audit_log == nullptr || !(record.denied || rule.audited || !record.keys.empty())) return;
+  record.method = rule.path;
+  record.user = caller.principal.user;
+  deps_.audit_log->Append(record);
+}
+
+void AccessControl::Record(const CallContext& context, const CallerIdentity& caller, AuditRecord record) {
+  record.address = context.connection->address;
+  if (context.connection->certificate) record.certificate = *context.connection->certificate;
+  Record(RuleFor(context.method), caller, std::move(record));
 }
 
 }  // namespace cairn::kv::api

@@ -1,10 +1,8 @@
 #pragma once
 
 #include <absl/status/statusor.h>
-#include <absl/synchronization/mutex.h>
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,7 +12,8 @@
 #include <utility>
 
 #include "kv/api/access/access_table.h"
-#include "kv/api/async/worker.h"
+#include "kv/api/access/audit_log.h"
+#include "kv/api/access/audited_keys.h"
 #include "kv/api/protocol/call_stream.h"
 #include "kv/api/protocol/methods.h"
 #include "kv/auth/errors.h"
@@ -23,47 +22,10 @@
 
 namespace cairn::kv::api {
 
-// Appends one JSON object per line to a file, on a thread of its own. The file is opened for each record, so
-// it can be rotated by renaming it. Thread-safe.
-class AuditLog {
- public:
-  struct Record {
-    std::string_view method;
-    std::string_view user;
-    std::string_view address;
-    std::string_view request;  // From DescribeRequest(), or empty.
-    absl::Status result;
-    bool denied = false;
-    std::string_view key = {};  // The first key of a denied request.
-  };
-  // Any client can cause denials, which must neither fill the disk nor displace the records of changes.
-  static constexpr int kDenialsPerSecond = 100;
-
-  static absl::StatusOr<std::unique_ptr<AuditLog>> Open(const std::string& path);
-
-  void Append(const Record& record);  // Never waits for the disk.
-  [[nodiscard]] std::uint64_t dropped() const { return dropped_; }
-
- private:
-  explicit AuditLog(std::string path) : path_(std::move(path)) {}
-  bool AdmitDenial();
-
-  const std::string path_;
-  std::atomic<std::uint64_t> dropped_{0};
-  absl::Mutex mu_;
-  std::chrono::steady_clock::time_point second_began_ ABSL_GUARDED_BY(mu_);
-  int denials_ ABSL_GUARDED_BY(mu_) = 0;
-  BlockingPool writer_{8192};
-};
-
-// A request as JSON, without its passwords; empty if it is malformed.
-std::string DescribeRequest(const MethodInfo& method, std::string_view bytes);
-
 // Dependencies of AccessControl. Without `state`, auth is disabled and the rest is unused.
 struct AuthDependencies {
   std::function<std::shared_ptr<const auth::State>()> state = nullptr;
-  std::function<absl::StatusOr<std::optional<std::string>>(LeaseId, std::string_view from)> seek_leased_key =
-      nullptr;
+  SeekLeasedKey seek_leased_key = nullptr;
   auth::Tokens* tokens = nullptr;
   AuditLog* audit_log = nullptr;  // Optional.
   bool identify_by_certificate = false;
@@ -89,7 +51,10 @@ Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range);
 // Authenticates and authorizes callers against this member's applied state. Thread-safe.
 class AccessControl {
  public:
-  explicit AccessControl(const AuthDependencies& deps) : deps_(deps) {}
+  explicit AccessControl(const AuthDependencies& deps)
+      : deps_(deps),
+        audited_keys_(deps.audit_log != nullptr ? deps.audit_log->prefixes() : std::vector<std::string>(),
+                      deps.seek_leased_key) {}
 
   [[nodiscard]] std::shared_ptr<const auth::State> state() const {
     return deps_.state ? deps_.state() : empty_;
@@ -118,9 +83,10 @@ class AccessControl {
 
   // Describes a request for Record(); empty unless the audit log needs it.
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
-  // Counts a denial and writes an audit record if due.
-  void Record(const AccessRule& rule, const CallerIdentity& caller, std::string_view address,
-              const absl::Status& result, std::string_view request = {}, std::string_view key = {});
+  [[nodiscard]] const AuditedKeys& audited_keys() const { return audited_keys_; }
+  // Counts a denial and writes an audit record if due. Both fill in what their other arguments tell.
+  void Record(const AccessRule& rule, const CallerIdentity& caller, AuditRecord record);
+  void Record(const CallContext& context, const CallerIdentity& caller, AuditRecord record);
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
   // The denials of LeaseKeepAlive for a missing or expired token.
   [[nodiscard]] std::uint64_t unauthenticated_renewals() const { return unauthenticated_renewals_; }
@@ -130,6 +96,7 @@ class AccessControl {
   [[nodiscard]] CallerIdentity Identify(const CallContext& context) const;
 
   const AuthDependencies& deps_;
+  const AuditedKeys audited_keys_;
   const std::shared_ptr<const auth::State> empty_ = std::make_shared<auth::State>();
   std::atomic<std::uint64_t> denials_{0};
   std::atomic<std::uint64_t> unauthenticated_renewals_{0};

@@ -18,7 +18,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/etcdserverpb.KV/Put", kPermission},
     {kClientRpc, "/etcdserverpb.KV/DeleteRange", kPermission},
     {kClientRpc, "/etcdserverpb.KV/Txn", kPermission},
-    {kClientRpc, "/etcdserverpb.KV/Compact", kRoot},
+    {kClientRpc, "/etcdserverpb.KV/Compact", kRoot, kAudited},
     {kClientRpc, "/etcdserverpb.Watch/Watch", kPerWatch},
     {kClientRpc, "/etcdserverpb.Lease/LeaseGrant", kUser},
     {kClientRpc, "/etcdserverpb.Lease/LeaseRevoke", kPermission},
@@ -30,14 +30,15 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/etcdserverpb.Cluster/MemberUpdate", kRoot, kAudited},
     {kClientRpc, "/etcdserverpb.Cluster/MemberList", kUser},
     {kClientRpc, "/etcdserverpb.Cluster/MemberPromote", kRoot, kAudited},
-    // Any user may list alarms. The applier requires root to raise or disarm one.
-    {kClientRpc, "/etcdserverpb.Maintenance/Alarm", kUser},
+    // Any user may list alarms, which is not recorded. ServeAlarm() authorizes changes.
+    {kClientRpc, "/etcdserverpb.Maintenance/Alarm", kUser, kAudited},
     {kClientRpc, "/etcdserverpb.Maintenance/Status", kUser},
-    {kClientRpc, "/etcdserverpb.Maintenance/Defragment", kRoot},
+    {kClientRpc, "/etcdserverpb.Maintenance/Defragment", kOnCall, kAudited},
+    // Hashes at two revisions reveal a short value that was written between them.
     {kClientRpc, "/etcdserverpb.Maintenance/Hash", kRoot},
     {kClientRpc, "/etcdserverpb.Maintenance/HashKV", kRoot},
-    {kClientRpc, "/etcdserverpb.Maintenance/Snapshot", kRoot, kAudited},
-    {kClientRpc, "/etcdserverpb.Maintenance/MoveLeader", kRoot, kAudited},
+    {kClientRpc, "/etcdserverpb.Maintenance/Snapshot", kBackup, kAudited},
+    {kClientRpc, "/etcdserverpb.Maintenance/MoveLeader", kOnCall, kAudited},
     {kClientRpc, "/etcdserverpb.Maintenance/Downgrade", kRoot},
     {kClientRpc, "/etcdserverpb.Auth/AuthEnable", kRoot, kAudited},
     {kClientRpc, "/etcdserverpb.Auth/AuthDisable", kRoot, kAudited},
@@ -68,7 +69,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/cairn.v1.Members/Replace", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Resize", kRoot, kAudited},
     {kClientRpc, "/cairn.v1.Members/Version", kNothing},
-    {kClientRpc, "/cairn.v1.Integrity/Digest", kRoot},
+    {kClientRpc, "/cairn.v1.Integrity/Digest", kOnCall},
     {kClientRpc, "/cairn.v1.History/Resolve", kUser},
     {kClientRpc, "/cairn.v1.History/Changes", kPermission},
     {kClientRpc, "/cairn.v1.Space/PrefixSizes", kPermission},
@@ -82,8 +83,9 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/cairn.v1.Session/KeepAlive", kUser},
     {kClientRpc, "/cairn.v1.Session/Close", kUser},
     {kClientRpc, "/cairn.v1.Session/Pipeline", kUser},
+    {kClientRpc, "/cairn.v1.Tokens/Logout", kUser},
     {kClientRpc, "/cairn.v1.Diagnosis/Diagnose", kUser},
-    {kClientRpc, "/cairn.v1.Diagnosis/SlowRequests", kRoot},  // Names keys and users.
+    {kClientRpc, "/cairn.v1.Diagnosis/SlowRequests", kOnCall},  // Names keys and users.
 
     // The peer port takes no tokens: only Make and Diagnose name a user, that of the client they act for.
     {kPeerRpc, "/etcdserverpb.Maintenance/Status", kUser},

@@ -19,6 +19,8 @@ enum class AccessLevel : std::uint8_t {
   // a Requirement, or its response is replaced by a denial.
   kPermission,
   kPerWatch,  // As kPermission, but a denial cancels one watch and leaves the stream open.
+  kBackup,    // This and the next: root, or a user with that right (kv/auth/rights.h).
+  kOnCall,
   kRoot,
 };
 

@@ -112,6 +112,7 @@ constexpr auto kRules = std::to_array<PhaseRule>({
     {kClientRpc, "/cairn.v1.Session/KeepAlive", kKeys},
     {kClientRpc, "/cairn.v1.Session/Close", kKeys},
     {kClientRpc, "/cairn.v1.Session/Pipeline", kKeys},
+    {kClientRpc, "/cairn.v1.Tokens/Logout", kLoaded},
     {kClientRpc, "/cairn.v1.Diagnosis/Diagnose", kAlways},
     {kClientRpc, "/cairn.v1.Diagnosis/SlowRequests", kWithUsers},
 

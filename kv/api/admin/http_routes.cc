@@ -109,6 +109,7 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   }
   if (livez) return Checks(request, {*livez}, std::move(respond));
   if (readyz) return Checks(request, {*readyz}, std::move(respond));
+  backend_.last_scrape = std::chrono::steady_clock::now();
   respond(MetricsResponse(request, MetricsText(backend_, port_)));
 }
 

@@ -28,12 +28,6 @@ class HttpRoutes {
   static HttpResponse NotFound();
 
  private:
-  // One line of /livez and /readyz: empty `failure` means ok.
-  struct CheckResult {
-    std::string name;
-    std::string failure;
-  };
-
   void Health(const HttpRequest& request, HttpServer::Respond respond);
   void Checks(const HttpRequest& request, std::vector<std::string> names, HttpServer::Respond respond);
   [[nodiscard]] HttpResponse Version() const;

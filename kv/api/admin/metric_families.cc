@@ -14,6 +14,7 @@ void MetricFamilies::Begin(const std::string& name, const std::string& help, pro
 
 prometheus::ClientMetric& MetricFamilies::Add(const Labels& labels) {
   prometheus::ClientMetric& metric = families_.back().metric.emplace_back();
+  metric.label.reserve(labels.size());
   for (const auto& [name, value] : labels) metric.label.push_back({name, value});
   return metric;
 }
@@ -29,6 +30,7 @@ void MetricFamilies::AddHistogram(std::span<const double> upper_bounds, std::spa
   CAIRN_ASSERT(counts.size() == upper_bounds.size() + 1, "{} counts for {} bounds", counts.size(),
                upper_bounds.size());
   prometheus::ClientMetric::Histogram& histogram = Add(labels).histogram;
+  histogram.bucket.reserve(upper_bounds.size());
   std::uint64_t cumulative = 0;
   for (std::size_t i = 0; i < upper_bounds.size(); ++i) {
     cumulative += counts[i];
@@ -46,15 +48,22 @@ std::string MetricFamilies::Serialize() const {
 
 void AddTlsMetrics(std::vector<std::shared_ptr<tls::CredentialsSource>> sources, MetricFamilies& out) {
   std::erase(sources, nullptr);
+  const auto add_times = [&](std::time_t tls::Expiry::* time) {
+    for (const auto& source : sources) {
+      const std::shared_ptr<const tls::Credentials> current = source->current();
+      for (const auto& [file, expiry] : current->expiries())
+        out.AddGauge(static_cast<double>(expiry.*time), {{"port", source->port()}, {"file", file}});
+    }
+  };
   out.Begin("cairn_tls_certificate_expiry_timestamp_seconds",
             "Unix time at which the first certificate in a loaded file expires.",
             prometheus::MetricType::Gauge);
-  for (const auto& source : sources) {
-    const std::shared_ptr<const tls::Credentials> current = source->current();
-    for (const auto& [file, expiry] : current->expiries()) {
-      out.AddGauge(static_cast<double>(expiry), {{"port", source->port()}, {"file", file}});
-    }
-  }
+  add_times(&tls::Expiry::end);
+  out.Begin("cairn_tls_certificate_warning_timestamp_seconds",
+            "Unix time from which a certificate in the file has under 30 days and under a quarter of its "
+            "lifetime left.",
+            prometheus::MetricType::Gauge);
+  add_times(&tls::Expiry::warning);
   out.Begin("cairn_tls_rejected_connections_total",
             "Failed TLS handshakes, and connections closed because their certificate lost trust.",
             prometheus::MetricType::Counter);

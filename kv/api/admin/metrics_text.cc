@@ -54,9 +54,10 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
   for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].started, labels[i]);
   out.Begin("grpc_server_handled_total", "RPCs finished, by code.", MetricType::Counter);
   for (MethodIndex i = 0; i < kMethods; ++i) {
+    Labels with_code = labels[i];
+    with_code.emplace_back("grpc_code", "");
     for (std::size_t code = 0; code < RpcMetrics::kCodes; ++code) {
-      Labels with_code = labels[i];
-      with_code.emplace_back("grpc_code", kCodeNames[code]);
+      with_code.back().second = kCodeNames[code];
       out.AddCounter(methods[i].handled[code], with_code);
     }
   }
@@ -131,8 +132,34 @@ void AddAuth(const Backend& backend, MetricFamilies& out) {
   out.Gauge("cairn_auth_enabled", "1 if authentication is enabled.", state->enabled ? 1 : 0);
   out.Counter("cairn_auth_denials_total",
               "Failed logins, and requests denied for their token or permissions.", backend.access.denials());
-  out.Counter("cairn_audit_records_dropped_total", "Audit records lost to the rate limit or a failed write.",
+  out.Counter("cairn_audit_records_dropped_total",
+              "Audit records left out for the rate limit or a failing output.",
               audit_log == nullptr ? 0 : audit_log->dropped());
+  out.Gauge("cairn_audit_failing",
+            "1 while an output of the audit log fails, and for an hour after it lost records.",
+            audit_log != nullptr && !audit_log->problem().empty() ? 1 : 0);
+}
+
+void AddTolerance(const Backend& backend, MetricFamilies& out) {
+  const raft::GroupStatus raft = backend.deps.group.status();
+  const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
+  const raft::TransportStats transport =
+      backend.deps.metrics.transport ? backend.deps.metrics.transport() : raft::TransportStats{};
+  const auto is_available = [&](raft::NodeId id) {
+    const auto peer = std::ranges::find(transport.peers, id, &raft::PeerStats::id);
+    const auto follower = std::ranges::find(raft.followers, id, &raft::FollowerStatus::id);
+    return (id == raft.self ? !raft.disk_stalled : peer != transport.peers.end() && peer->connected) &&
+           (follower == raft.followers.end() || follower->active) &&
+           std::ranges::count(raft.lost_acknowledged, id) == 0 &&
+           std::ranges::count(alarms->low_on_disk, id) == 0 &&
+           std::ranges::count(alarms->quarantined, id) == 0;
+  };
+  const auto spare =
+      std::ranges::count_if(raft.config.voters, is_available) - (std::ssize(raft.config.voters) / 2 + 1);
+  out.Gauge("cairn_failure_tolerance",
+            "How many more voters may fail. It counts those that this member reaches, and that have intact "
+            "data and free space.",
+            raft.leader && spare > 0 ? static_cast<double>(spare) : 0);
 }
 
 void AddServer(const Backend& backend, MetricFamilies& out) {
@@ -407,6 +434,7 @@ std::string MetricsText(const Backend& backend, HttpPort port) {
   MetricFamilies out(port);
   AddServer(backend, out);
   AddAuth(backend, out);
+  AddTolerance(backend, out);
   AddDisk(backend, out);
   AddStore(backend, out);
   AddLeases(backend, out);

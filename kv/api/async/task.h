@@ -49,7 +49,7 @@ class FrameStack {
 // status as a finished Task, which needs no frame.
 //
 // GCC 12 miscompiles non-trivial temporaries in a co_await expression, and co_await in a condition: use named
-// locals (docs/adr/0028-coroutine-handlers.md).
+// locals (docs/internals/api.md).
 class [[nodiscard]] Task {
  public:
   struct Promise;

@@ -131,6 +131,7 @@ struct Backend {
   std::atomic<bool> stopping{false};
   CallCount pending_calls;  // Unary requests without a response yet.
   CallCount live_calls;     // Calls that have not ended, streams included.
+  std::atomic<std::chrono::steady_clock::time_point> last_scrape{std::chrono::steady_clock::now()};
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.
   RequestQueue requests{options, pending_calls, request_bytes_in_flight, response_memory.files()};

@@ -14,7 +14,7 @@
 namespace cairn::kv::api {
 
 // Holds requests that Raft rejected for lack of a leader or for overload, and resubmits them later
-// (docs/adr/0007-requests-wait-for-a-leader.md). This is safe because they are in no log. The limits on
+// (docs/internals/api.md). This is safe because they are in no log. The limits on
 // requests in flight, streams and renewals bound their number. Thread-safe.
 class LeaderWait {
  public:

@@ -55,6 +55,7 @@ constexpr auto kGatewayRoutes = std::to_array<GatewayRoute>({
     {"cairn/history/resolve", services::kHistory, "Resolve"},
     {"cairn/history/changes", services::kHistory, "Changes"},
     {"cairn/prefix-sizes", services::kSpace, "PrefixSizes"},
+    {"cairn/logout", services::kTokens, "Logout"},
     {"auth/enable", services::kAuth, "AuthEnable"},
     {"auth/disable", services::kAuth, "AuthDisable"},
     {"auth/status", services::kAuth, "AuthStatus"},
@@ -155,10 +156,11 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpExchan
   const absl::Status rejection = CheckAdmission(body, request, poller_.backend());
   if (!rejection.ok()) return RespondError(exchange, rejection);
   const GatewayCall::Id id = next_id_++;
-  // As in etcd, a certificate identifies no user here: a browser would present it for any site's requests.
   CallContext context{.method = *method,
                       .connection = ClientConnection::Make(request.client),
                       .metadata = MetadataOf(request)};
+  context.connection->certificate = request.certificate;
+  context.connection->is_gateway = true;
   SharedLimit::Share share = poller_.backend().limits.json_calls.TryTake(context.connection->HolderOf(""), 1,
                                                                          Methods()[*method].priority());
   if (share == nullptr) return RespondError(exchange, errors::TooManyRequests());

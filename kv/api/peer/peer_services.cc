@@ -65,7 +65,7 @@ class PeerServicesImpl final : public PeerServices {
   bool RejectIfDenied(raft::UnaryRequest& request, const api::CallerIdentity& caller) {
     const api::AccessRule& rule = api::RuleFor(api::Surface::kPeerRpc, request.method);
     const absl::Status status = backend_.access.Check(caller, rule.level);
-    backend_.access.Record(rule, caller, "peer port", status);
+    backend_.access.Record(rule, caller, {.address = "peer port", .result = status});
     if (!status.ok()) request.respond(api::ToGrpcStatus(status), {});
     return !status.ok();
   }

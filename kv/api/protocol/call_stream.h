@@ -62,9 +62,11 @@ struct ClientConnection {
   std::string address;
   bool is_own_client = false;              // cairn's, without an HTTP/2 proxy between.
   bool should_reconnect = false;           // Behind a TCP balancer, that leads to another member.
-  std::optional<std::string> common_name;  // Of a certificate that may identify the user.
-  std::string last_user;                   // For calls that are rejected before they are authenticated.
-  raft::Flow last_flow;                    // For calls that wait before they are authenticated.
+  std::optional<std::string> certificate;  // The user that the verified certificate names, if there is one.
+  // As in etcd, a certificate then identifies no user: a browser would present it for any site's requests.
+  bool is_gateway = false;
+  std::string last_user;  // For calls that are rejected before they are authenticated.
+  raft::Flow last_flow;   // For calls that wait before they are authenticated.
 };
 
 // What is known about a call before its first message, whichever transport carries it.

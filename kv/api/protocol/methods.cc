@@ -126,6 +126,7 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = services::kSpace, .name = "SetQuota"},
     {.service = services::kSpace, .name = "RemoveQuota"},
     {.service = services::kSpace, .name = "ListQuotas", .reads = true},
+    {services::kTokens, "Logout"},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 

@@ -36,6 +36,7 @@ inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
 inline constexpr std::string_view kMigration = "cairn.v1.Migration";
 inline constexpr std::string_view kHistory = "cairn.v1.History";
 inline constexpr std::string_view kSpace = "cairn.v1.Space";
+inline constexpr std::string_view kTokens = "cairn.v1.Tokens";
 }  // namespace services
 
 // One RPC of the client port.
@@ -63,7 +64,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 70;
+inline constexpr std::size_t kMethods = 71;
 
 // Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;

@@ -32,7 +32,7 @@ class CallAdmission {
 };
 
 // What a call gets from a member that is starting, or lacks a leader
-// (docs/adr/0007-requests-wait-for-a-leader.md).
+// (docs/internals/api.md).
 
 // Whether the call must pass the StartGate first.
 inline bool WaitsForStart(const Backend& backend, MethodIndex index) {

@@ -38,10 +38,24 @@ class CallAuth {
     return Authorize(std::move(requirement_).value_or(nullptr));
   }
 
-  void Audit(const absl::Status& status, std::string_view key) const {
-    if (decided())
-      access().Record(RuleFor(call_.method), caller_, call_.context.connection->address, status,
-                      *audited_request_, key);
+  // Call it before the handler, which may free the request.
+  void FindAuditedKeys() { audited_keys_ = access().audited_keys().Find(call_.method, call_.request.view); }
+  void NoteResponse(Revision revision, const EncodedMessage& body) {
+    revision_ = revision;
+    if (!audited_keys_.empty() && call_.info().name == "Txn") succeeded_ = TxnSucceeded(body);
+  }
+
+  void Audit(const absl::Status& status, std::string_view first_key) const {
+    const bool lists_alarms =
+        call_.info().name == "Alarm" && !call_.progress.proposed && !auth::IsDenial(status);
+    if (!decided() || lists_alarms) return;
+    access().Record(call_.context, caller_,
+                    {.result = status,
+                     .request = *audited_request_,
+                     .first_key = first_key,
+                     .keys = audited_keys_,
+                     .revision = audited_keys_.empty() ? Revision{0} : revision_,
+                     .succeeded = status.ok() ? succeeded_ : std::nullopt});
   }
 
   [[nodiscard]] const CallerIdentity& caller() const { return caller_; }
@@ -55,6 +69,9 @@ class CallAuth {
   CallerIdentity caller_;
   std::optional<Requirement> requirement_;
   std::optional<std::string> audited_request_;
+  KeyAccesses audited_keys_;
+  Revision revision_{0};
+  std::optional<bool> succeeded_;
 };
 
 }  // namespace cairn::kv::api

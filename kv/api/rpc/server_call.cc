@@ -71,7 +71,6 @@ void ServerCall::Authenticate(bool after_barrier) {
   stream_share_ = backend().limits.streams.TryTake(holder(), 1, Methods()[method_].priority());
   backend().limits.streams.ReclaimFor(holder());
   if (stream_share_ == nullptr) return Finish(errors::TooManyRequests());
-  backend().access.Record(RuleFor(method_), caller_, context_.connection->address, absl::OkStatus());
   StartDriver();
 }
 
@@ -101,14 +100,19 @@ absl::Status ServerCall::Require(Requirement requirement) {
   return backend().access.Check(caller_, RuleFor(method_).level, requirement_);
 }
 
-void ServerCall::RecordDenial(const absl::Status& status, std::string_view key) {
-  if (auth::IsDenial(status))
-    backend().access.Record(RuleFor(method_), caller_, context_.connection->address, status, {}, key);
+// A stream is recorded with its first response or else its end, and again if a denial ends it.
+void ServerCall::AuditStream(const absl::Status& status) {
+  if (std::exchange(audited_, true) && !auth::IsDenial(status)) return;
+  const bool has_revision = status.ok() && !audited_keys_.empty();
+  Audit({.result = status,
+         .first_key = audited_key_,
+         .keys = audited_keys_,
+         .revision = has_revision ? backend().deps.reader.current_revision() : Revision{0}});
 }
 
 bool ServerCall::FinishIfDenied() {
   const AccessLevel need = RuleFor(method_).level;
-  if (!is_stream() || (need != AccessLevel::kPermission && need != AccessLevel::kRoot)) return false;
+  if (!is_stream() || (need != AccessLevel::kPermission && need != AccessLevel::kBackup)) return false;
   const absl::Status status = backend().access.Check(caller_, need, requirement_);
   if (!status.ok()) Finish(status);
   return !status.ok();
@@ -140,6 +144,8 @@ void ServerCall::OnMessage(const Bytes& message) {
         backend().limits.stream_request_bytes.TryTake(holder(), bytes, Methods()[method_].priority());
     if (request_share_ == nullptr) return Finish(errors::TooManyRequests());
   }
+  if (is_stream() && Methods()[method_].type != RpcType::kBidiStream)
+    audited_keys_ = backend().access.audited_keys().Find(method_, message.view);
   driver_->OnRead(message);
   CountLoad({.requests = 1, .received_bytes = bytes});
 }
@@ -165,6 +171,7 @@ void ServerCall::Write(EncodedMessage message) {
   if (done_ || FinishIfDenied()) return;
   writing_ = true;
   if (is_stream()) {
+    AuditStream(absl::OkStatus());
     const std::size_t bytes = SizeOf(message);
     backend().metrics.Sent(method_, bytes);
     CountLoad({.sent_bytes = bytes});
@@ -186,7 +193,7 @@ void ServerCall::Finish(const absl::Status& status) {
   CAIRN_ASSERT(!finish_called_, "finished twice");
   finish_called_ = true;
   if (is_stream()) {
-    RecordDenial(status, audited_key_);
+    AuditStream(status);
     CountEnd(status.code());
     if (load_ && status == errors::TooManyRequests()) load_->Add({.requests = 1, .rejected = 1});
   }
@@ -287,6 +294,7 @@ void ServerCall::DestroyIfDone() {
   if (is_stream()) {
     poller_.StreamEnded(*this);
     backend().streams.fetch_sub(1, std::memory_order_relaxed);
+    if (!finish_called_) AuditStream(RequestCanceled());
     if (!counted_) CountEnd(absl::StatusCode::kCancelled);
   }
   Poller& poller = poller_;

@@ -71,8 +71,8 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   // Checks `requirement` now, and from now on before each message and after each auth change: the stream ends
   // when the caller no longer meets it.
   absl::Status Require(Requirement requirement);
-  // Audits a denial that does not end the stream.
-  void RecordDenial(const absl::Status& status, std::string_view key);
+  // Audits one request of a bidirectional stream. The other streams are audited as a whole.
+  void Audit(AuditRecord record) { backend().access.Record(context_, caller_, std::move(record)); }
   void SetAuditedKey(std::string_view key) { audited_key_ = key; }  // For a denial that ends it.
 
   [[nodiscard]] Poller& poller() { return poller_; }
@@ -114,6 +114,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   void OnCompletion() override;      // What `awaits_` names has ended.
   void Resume(absl::Status status);  // Leads to OnCompletion(). Any thread.
   void StartDriver();
+  void AuditStream(const absl::Status& status);
   void CountEnd(absl::StatusCode code);  // Streams only.
   [[nodiscard]] bool FinishIfDenied();
   void Abort(const absl::Status& reason);
@@ -129,6 +130,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   std::chrono::steady_clock::time_point began_;
   CallerIdentity caller_;
   std::string audited_key_;
+  KeyAccesses audited_keys_;
   SharedLimit::Share stream_share_;
   SharedLimit::Share request_share_;
   std::optional<StreamLoad> load_;  // Set for a stream with a driver.
@@ -141,6 +143,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   bool reading_ = false;
   bool half_closed_ = false;
   bool writing_ = false;
+  bool audited_ = false;
   bool tracked_ = false;
   bool aborted_ = false;
   bool finishing_ = false;      // A job will destroy the call, which finished after its stream had closed.

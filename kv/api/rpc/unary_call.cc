@@ -158,6 +158,9 @@ Task UnaryCall::Serve(Handler handler) {
     CAIRN_CO_RETURN_IF_ERROR(co_await ReadBarrier());
     authenticated = auth_.Authenticate(/*after_barrier=*/true);
   }
+  if (authenticated->ok() && backend().access.audited_keys().ReadsLease(state_.method))
+    CAIRN_CO_RETURN_IF_ERROR(co_await ReadBarrier());
+  auth_.FindAuditedKeys();
   if (!authenticated->ok()) co_return *authenticated;
   state_.flow = telemetry_.connection().FlowOf(caller().principal.user);
 
@@ -218,6 +221,7 @@ absl::Status UnaryCall::Respond(Revision revision, const EncodedMessage& body) {
   // outcome is unknown.
   const absl::Status serves = backend().CheckServes(state_.method);
   if (!serves.ok() && serves != errors::Stalled()) return errors::Stopped();
+  auth_.NoteResponse(revision, body);
   SetResponse(EncodeResponse(backend().Header(revision), body));
   return absl::OkStatus();
 }

@@ -68,6 +68,7 @@ class UnaryCall {
   [[nodiscard]] Backend& backend() { return state_.backend; }
   [[nodiscard]] MethodIndex method() const { return state_.method; }
   [[nodiscard]] const CallerIdentity& caller() const { return auth_.caller(); }
+  [[nodiscard]] std::string_view token() const { return state_.metadata.token; }
   [[nodiscard]] Holder holder() const { return state_.context.connection->HolderOf(caller().principal.user); }
   [[nodiscard]] bool in_session() const { return state_.session.session != SessionId{0}; }
   [[nodiscard]] const std::atomic<bool>& cancelled() const { return state_.cancelled; }

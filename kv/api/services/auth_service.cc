@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cairn/command.pb.h"
+#include "cairn/tokens.pb.h"
 #include "etcd/rpc.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/rpc/unary_call.h"
@@ -223,6 +224,25 @@ Task ServeAuthenticate(UnaryCall& call) {
   const Awaitable checked = RunPasswordJob(call, PasswordCheck(call.backend(), *request, hash), nullptr);
   CAIRN_CO_RETURN_IF_ERROR(co_await checked);
   co_return co_await IssueToken(call, principal, hash);
+}
+
+Task ServeLogout(UnaryCall& call) {
+  CAIRN_CO_RETURN_IF_ERROR(call.Parse<cairn::v1::LogoutRequest>().status());
+  v1::Login logout;
+  logout.set_user(call.caller().principal.user);
+  logout.set_revision(call.caller().principal.login_revision);
+  logout.set_ended_digest(auth::Tokens::SecretDigestOf(call.token()));
+  cairn::v1::LogoutResponse response;
+  if (!logout.ended_digest().empty() && logout.revision() != 0) {
+    const std::string body = logout.SerializeAsString();
+    CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kLogin, body));
+    CAIRN_CO_RETURN_IF_ERROR(call.result().status);
+    // Release 0.7.0, whose service version is 0, ignores a logout.
+    const auto& transport = call.backend().deps.metrics.transport;
+    const raft::TransportStats stats = transport ? transport() : raft::TransportStats{};
+    response.set_ended(std::ranges::count(stats.peers, 0U, &raft::PeerStats::service_version) == 0);
+  }
+  co_return call.Respond(ResultOf(response, call.backend().deps.reader.current_revision()));
 }
 
 namespace {

@@ -12,6 +12,7 @@ inline bool HasNoAuthAndNoLeader(const Backend& backend) {
 }
 
 Task ServeAuthenticate(UnaryCall& call);
+Task ServeLogout(UnaryCall& call);
 Task ServeVerifiedLogin(UnaryCall& call);  // The followed etcd has checked the password.
 
 Task ServeAuthStatus(UnaryCall& call);

@@ -156,6 +156,7 @@ void WithholdOrigins(diagnosis::Reports& reports) {
     usage::WithholdNames(*report.mutable_details()->mutable_load());
     report.mutable_details()->clear_sizes();
     report.mutable_details()->clear_clients_open_peer_port();
+    report.mutable_details()->clear_audit();
     for (auto& quota : *report.mutable_details()->mutable_quotas()) quota.clear_near_miss();
   }
 }
@@ -200,8 +201,8 @@ std::int64_t Diagnostics::LiveBytes() {
   return bytes;
 }
 
-bool Diagnostics::IsRoot(const Principal& client) const {
-  return backend_.access.Check({.principal = client}, AccessLevel::kRoot).ok();
+bool Diagnostics::IsOnCall(const Principal& client) const {
+  return backend_.access.Check({.principal = client}, AccessLevel::kOnCall).ok();
 }
 
 absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal& client, bool ask_peers) {
@@ -234,12 +235,12 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal
   *details.mutable_load() = backend_.load.Report(std::chrono::steady_clock::now());
   AddShortages(backend_.limits, *details.mutable_load());
   *details.mutable_quotas() = DescribeQuotas(backend_);
-  if (IsRoot(client) && details.corruption().empty()) FindNearMisses(backend_, *details.mutable_quotas());
+  if (IsOnCall(client) && details.corruption().empty()) FindNearMisses(backend_, *details.mutable_quotas());
   if (ask_peers) {
     FetchPeerReports(caller, peers, client, reports);
-    if (IsRoot(client) && IsAnyNearQuota(reports)) *details.mutable_sizes() = sizes_.Get(scan_deadline);
+    if (IsOnCall(client) && IsAnyNearQuota(reports)) *details.mutable_sizes() = sizes_.Get(scan_deadline);
   }
-  if (!IsRoot(client)) WithholdOrigins(reports);
+  if (!IsOnCall(client)) WithholdOrigins(reports);
   for (auto& report : reports) {
     if (report.has_details())
       WithholdOthersQuotas(backend_, client, *report.mutable_details()->mutable_quotas());
@@ -266,7 +267,7 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const ra
   const CallerIdentity caller{
       .principal = {.user = request.user(), .login_revision = request.login_revision()}};
   const absl::Status permitted = backend_.access.Check(caller, rule.level);
-  backend_.access.Record(rule, caller, "peer port", permitted);
+  backend_.access.Record(rule, caller, {.address = "peer port", .result = permitted});
   CAIRN_RETURN_IF_ERROR(permitted);
   CAIRN_ASSIGN_OR_RETURN(auto response, Collect(caller.principal, /*ask_peers=*/false));
   FillHeader(backend_, backend_.deps.reader.current_revision(), response);

@@ -40,7 +40,7 @@ class Diagnostics {
 
   std::int64_t LiveBytes();
   absl::StatusOr<cairn::v1::DiagnoseResponse> Collect(const Principal& client, bool ask_peers);
-  [[nodiscard]] bool IsRoot(const Principal& client) const;
+  [[nodiscard]] bool IsOnCall(const Principal& client) const;
   absl::StatusOr<cairn::v1::DiagnoseResponse> CollectForPeer(const raft::UnaryRequest& call);
 
   Backend& backend_;

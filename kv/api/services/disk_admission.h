@@ -9,7 +9,8 @@
 #include "kv/api/backend/backend.h"
 #include "kv/space/space_account.h"
 
-// Claims the disk space of a request in the SpaceAccount, for unary calls and pipelines (ADR 11).
+// Claims the disk space of a request in the SpaceAccount, for unary calls and pipelines
+// (docs/internals/space.md).
 namespace cairn::kv::api {
 
 // What a request writes. At most one of the last three is set.

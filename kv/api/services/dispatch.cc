@@ -95,6 +95,7 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"etcdserverpb.Auth", "RoleGrantPermission", &ServeRoleGrantPermission},
     {"etcdserverpb.Auth", "RoleRevokePermission", &ServeRoleRevokePermission},
     {"etcdserverpb.Auth", "Authenticate", &ServeAuthenticate},
+    {"cairn.v1.Tokens", "Logout", &ServeLogout},
     {"v3lockpb.Lock", "Lock", nullptr, &MakeLock},
     {"v3lockpb.Lock", "Unlock", &ServeUnlock},
     {"v3electionpb.Election", "Campaign", nullptr, &MakeCampaign},

@@ -14,7 +14,9 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/services/results.h"
 #include "kv/api/services/space_check.h"
+#include "kv/auth/tokens.h"
 #include "kv/model/errors.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -90,7 +92,18 @@ Task ServeAlarm(UnaryCall& call) {
     CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
     co_return ListAlarms(call, static_cast<AlarmType>(request->alarm()));
   }
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kAlarm));
+  // The applier requires root, so a member disarms in the name of a user on call. An alarm can stop all
+  // writes, so only root raises one.
+  const AccessControl& access = call.backend().access;
+  ProposeAs sender = ProposeAs::kCaller;
+  if (request->action() == etcdserverpb::AlarmRequest::DEACTIVATE &&
+      !access.Check(call.caller(), AccessLevel::kRoot).ok()) {
+    CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+    CAIRN_CO_RETURN_IF_ERROR(access.Check(call.caller(), AccessLevel::kOnCall));
+    if (call.IsTooLargeToPropose()) co_return errors::RequestTooLarge();
+    sender = ProposeAs::kServer;
+  }
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kAlarm, std::nullopt, sender));
   co_return call.Respond(call.result());
 }
 
@@ -146,6 +159,14 @@ Task ServeHash(UnaryCall& call) {
   return RespondFromWorker(call, call.backend().history_worker, job);
 }
 
+namespace {
+
+std::uint64_t Blind(std::uint64_t digest) {
+  return FromBigEndian(auth::Tokens::DigestOf(BigEndian64(digest)).substr(0, sizeof(digest)));
+}
+
+}  // namespace
+
 Task ServeDigest(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::DigestRequest>());
   const ApiDependencies& deps = call.backend().deps;
@@ -154,10 +175,12 @@ Task ServeDigest(UnaryCall& call) {
   FillHeader(call.backend(), deps.reader.current_revision(), response);
   response.set_version(kDigestVersion);
   response.set_index(request->index());
+  // The difference between two digests would confirm guesses of the values that were written between them.
+  response.set_blinded(!call.backend().access.Check(call.caller(), AccessLevel::kRoot).ok());
   if (const std::optional<StateDigest> digest = deps.maintenance.digest(raft::Index{request->index()})) {
     response.set_known(true);
     response.set_index(digest->index.value());
-    response.set_digest(digest->value);
+    response.set_digest(response.blinded() ? Blind(digest->value) : digest->value);
     response.set_unconfirmed_copy(deps.maintenance.is_unconfirmed_copy());
   }
   if (deps.corruption_state != nullptr) response.set_finding(deps.corruption_state->finding());

@@ -36,14 +36,38 @@ bool ResolvesToLoopback(const std::string& host) {
   return loopback;
 }
 
-void ListPlaintext(const std::vector<ListenAddress>& addresses,
-                   google::protobuf::RepeatedPtrField<std::string>& out) {
+// Lists those addresses outside loopback that have no TLS, and those that require no certificate.
+void DescribePort(const std::vector<ListenAddress>& addresses, bool is_peer_port,
+                  cairn::v1::MemberDetails& details) {
   for (const ListenAddress& address : addresses) {
-    if (address.tls != nullptr || !address.path.empty() || ResolvesToLoopback(address.host)) continue;
+    if (!address.path.empty() || ResolvesToLoopback(address.host)) continue;
+    auto& exposure = *details.mutable_exposure();
     const bool ipv6 = address.host.find(':') != std::string::npos;
-    out.Add(ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
-                 : fmt::format("{}:{}", address.host.empty() ? "*" : address.host, address.port));
+    const std::string text =
+        ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
+             : fmt::format("{}:{}", address.host.empty() ? "*" : address.host, address.port);
+    if (address.tls == nullptr) {
+      is_peer_port ? details.add_plaintext_peer_listeners(text)
+                   : details.add_plaintext_client_listeners(text);
+    } else if (const auto tls = address.tls->current();
+               tls->policy().ca_file.empty() && !tls->policy().client_cert_auth) {
+      is_peer_port ? exposure.add_unverified_peer_listeners(text)
+                   : exposure.add_unverified_client_listeners(text);
+    }
   }
+}
+
+void DescribeAccess(const Backend& backend, cairn::v1::MemberDetails& details) {
+  auto& audit = *details.mutable_audit();
+  if (const AuditLog* const log = backend.deps.auth.audit_log) {
+    audit.mutable_prefixes()->Add(log->prefixes().begin(), log->prefixes().end());
+    audit.set_problem(log->problem());
+  }
+  if (!details.has_exposure()) return;
+  details.mutable_exposure()->set_auth_enabled(backend.access.state()->enabled);
+  details.mutable_exposure()->set_seconds_since_scrape(
+      std::chrono::floor<std::chrono::seconds>(std::chrono::steady_clock::now() - backend.last_scrape.load())
+          .count());
 }
 
 // A watcher that starts at an old revision is behind for a moment, and is not slow. This is not part of a
@@ -60,7 +84,7 @@ void DescribeWatchers(Hub& hub, cairn::v1::MemberDetails& details) {
 }
 
 void DescribeCertificates(const ApiDependencies& deps, cairn::v1::MemberDetails& details) {
-  std::map<std::string, std::time_t> expiries;  // Both ports may use the same files.
+  std::map<std::string, tls::Expiry> expiries;  // Both ports may use the same files.
   std::set<std::string> authorities;
   for (const auto& source : deps.metrics.tls_sources()) {
     if (source == nullptr) continue;
@@ -73,8 +97,9 @@ void DescribeCertificates(const ApiDependencies& deps, cairn::v1::MemberDetails&
   for (const auto& [file, expiry] : expiries) {
     auto& certificate = *details.add_certificates();
     certificate.set_file(EscapeInvalidUtf8(file));
-    certificate.set_expiry(expiry);
-    certificate.set_seconds_left(expiry - std::time(nullptr));
+    certificate.set_expiry(expiry.end);
+    certificate.set_warning_seconds(expiry.end - expiry.warning);
+    certificate.set_seconds_left(expiry.end - std::time(nullptr));
     certificate.set_authority(authorities.contains(file));
     std::error_code error;
     const std::filesystem::path directory = std::filesystem::absolute(file, error).parent_path();
@@ -115,8 +140,8 @@ diagnosis::CounterSample TakeSample(const Backend& backend) {
 
 cairn::v1::MemberDetails DescribeListeners(const ApiOptions& options) {
   cairn::v1::MemberDetails details;
-  ListPlaintext(options.listen, *details.mutable_plaintext_client_listeners());
-  ListPlaintext(options.listen_peers, *details.mutable_plaintext_peer_listeners());
+  DescribePort(options.listen, /*is_peer_port=*/false, details);
+  DescribePort(options.listen_peers, /*is_peer_port=*/true, details);
   return details;
 }
 
@@ -154,6 +179,7 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
   const ApiDependencies& deps = backend.deps;
   DescribeWatchers(deps.hub, details);
   DescribeCertificates(deps, details);
+  DescribeAccess(backend, details);
   const raft::GroupStatus group = deps.group.status();
   details.set_disk_stalled(group.disk_stalled);
   details.set_quota_bytes(backend.options.quota_bytes);

@@ -166,8 +166,13 @@ absl::Status BucketWriter::Put(std::string_view key, std::string_view value) {
   if (key.empty() || key.size() > kKeyBytesMax) {
     return absl::InvalidArgumentError(fmt::format("etcd cannot store a name of {} bytes", key.size()));
   }
-  if (!levels_.empty()) CAIRN_ASSERT(key > levels_[0].elements.back().key, "keys are out of order");
-  return Add(0, {.key = std::string(key), .value = std::string(value)});
+  if (!levels_.empty()) {
+    const auto& [elements, data] = levels_[0];
+    const std::size_t last = data.size() - elements.back().value_bytes - elements.back().key_bytes;
+    CAIRN_ASSERT(key > std::string_view(data).substr(last, elements.back().key_bytes),
+                 "keys are out of order");
+  }
+  return Add(0, key, value, 0);
 }
 
 absl::Status BucketWriter::EndBucket(std::string_view name) {
@@ -183,7 +188,7 @@ absl::Status BucketWriter::EndBucket(std::string_view name) {
 absl::Status BucketWriter::Finish() {
   CAIRN_ASSERT(levels_.empty(), "the last bucket has not ended");
   for (const auto& [name, header] : buckets_) {
-    CAIRN_RETURN_IF_ERROR(Add(0, {.key = name, .value = header, .flags = kBucketElement}));
+    CAIRN_RETURN_IF_ERROR(Add(0, name, header, kBucketElement));
   }
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t root, EndTree());
   const std::string common = LittleEndian(kMagic, 4) + LittleEndian(kVersion, 4) +
@@ -196,64 +201,67 @@ absl::Status BucketWriter::Finish() {
   return WritePages(kFreelistAt, kFreelistPage, 0, {});
 }
 
-absl::Status BucketWriter::Add(std::size_t level, Element element) {
+absl::Status BucketWriter::Add(std::size_t level, std::string_view key, std::string_view value,
+                               std::uint64_t word) {
   if (level == levels_.size()) levels_.emplace_back();
-  Level& pending = levels_[level];
-  pending.bytes += kElementBytes + element.key.size() + element.value.size();
-  pending.elements.push_back(std::move(element));
-  if (pending.bytes < kNodePages * page_bytes_ || pending.elements.size() < 2 * kElementsMin)
+  auto& [elements, data] = levels_[level];
+  elements.push_back({.key_bytes = key.size(), .value_bytes = value.size(), .word = word});
+  data.append(key).append(value);
+  if (elements.size() * kElementBytes + data.size() < kNodePages * page_bytes_ ||
+      elements.size() < 2 * kElementsMin)
     return absl::OkStatus();
   // The elements kept back may be all that the level's last node gets.
-  CAIRN_ASSIGN_OR_RETURN(Element parent, WriteNode(level, pending.elements.size() - kElementsMin));
-  return Add(level + 1, std::move(parent));
+  CAIRN_ASSIGN_OR_RETURN(const Node node, WriteNode(level, elements.size() - kElementsMin));
+  return Add(level + 1, node.first_key, {}, node.page);
 }
 
-absl::StatusOr<BucketWriter::Element> BucketWriter::WriteNode(std::size_t level, std::size_t count) {
-  Level& pending = levels_[level];
+absl::StatusOr<BucketWriter::Node> BucketWriter::WriteNode(std::size_t level, std::size_t count) {
+  auto& [elements, data] = levels_[level];
   const bool leaf = level == 0;
-  const std::span<const Element> elements(pending.elements.data(), count);
-  std::string body;
-  std::size_t data = count * kElementBytes;
-  for (const Element& element : elements) {
-    const std::size_t position = data - body.size();
-    if (leaf) body += LittleEndian(element.flags, 4);
-    body += LittleEndian(position, 4);
-    body += LittleEndian(element.key.size(), 4);
-    body += leaf ? LittleEndian(element.value.size(), 4) : LittleEndian(element.child, 8);
-    data += element.key.size() + element.value.size();
+  std::string head(count * kElementBytes, '\0');
+  std::size_t at = 0;
+  const auto put = [&](std::uint64_t number, int bytes) {
+    for (int i = 0; i < bytes; ++i) head[at++] = static_cast<char>(number >> 8 * i);
+  };
+  std::size_t data_bytes = 0;
+  for (const Element& element : std::span(elements).first(count)) {
+    const std::size_t position = head.size() + data_bytes - at;
+    if (leaf) put(element.word, 4);
+    put(position, 4);
+    put(element.key_bytes, 4);
+    leaf ? put(element.value_bytes, 4) : put(element.word, 8);
+    data_bytes += element.key_bytes + element.value_bytes;
   }
-  for (const Element& element : elements) body.append(element.key).append(element.value);
-
-  Element parent{.key = elements.front().key, .child = next_page_};
-  CAIRN_RETURN_IF_ERROR(WritePages(next_page_, leaf ? kLeafPage : kBranchPage, count, body));
-  next_page_ += PagesFor(body);
-  pending.bytes -= body.size();
-  pending.elements.erase(pending.elements.begin(),
-                         pending.elements.begin() + static_cast<std::ptrdiff_t>(count));
-  return parent;
+  Node node{.first_key = data.substr(0, elements.front().key_bytes), .page = next_page_};
+  CAIRN_RETURN_IF_ERROR(WritePages(next_page_, leaf ? kLeafPage : kBranchPage, count, head,
+                                   std::string_view(data).substr(0, data_bytes)));
+  next_page_ += pages_.size() / page_bytes_;
+  data.erase(0, data_bytes);
+  elements.erase(elements.begin(), elements.begin() + static_cast<std::ptrdiff_t>(count));
+  return node;
 }
 
 absl::StatusOr<std::uint64_t> BucketWriter::EndTree() {
   CAIRN_ASSERT(!levels_.empty(), "a tree without elements");
   for (std::size_t level = 0;; ++level) {
-    CAIRN_ASSIGN_OR_RETURN(Element parent, WriteNode(level, levels_[level].elements.size()));
+    CAIRN_ASSIGN_OR_RETURN(const Node node, WriteNode(level, levels_[level].elements.size()));
     if (level + 1 == levels_.size()) {
       levels_.clear();
-      return parent.child;
+      return node.page;
     }
-    CAIRN_RETURN_IF_ERROR(Add(level + 1, std::move(parent)));
+    CAIRN_RETURN_IF_ERROR(Add(level + 1, node.first_key, {}, node.page));
   }
 }
 
 absl::Status BucketWriter::WritePages(std::uint64_t page, std::uint16_t type, std::size_t count,
-                                      std::string_view body) {
-  std::string bytes = PageHeader(page, type, count, PagesFor(body) - 1);
-  bytes.append(body).resize(PagesFor(body) * page_bytes_);
-  return write_(page * page_bytes_, bytes);
-}
-
-std::size_t BucketWriter::PagesFor(std::string_view body) const {
-  return (kPageHeaderBytes + body.size() + page_bytes_ - 1) / page_bytes_;
+                                      std::string_view head, std::string_view data) {
+  const std::size_t pages = (kPageHeaderBytes + head.size() + data.size() + page_bytes_ - 1) / page_bytes_;
+  pages_.clear();
+  pages_.append(PageHeader(page, type, count, pages - 1))
+      .append(head)
+      .append(data)
+      .resize(pages * page_bytes_);
+  return write_(page * page_bytes_, pages_);
 }
 
 }  // namespace cairn::kv::etcd::bolt

@@ -98,26 +98,31 @@ class BucketWriter {
   static constexpr std::uint64_t kHeadPages = 3;  // Two meta pages and the freelist.
 
   struct Element {
-    std::string key;
-    std::string value = {};   // In a leaf.
-    std::uint32_t flags = 0;  // In a leaf.
-    std::uint64_t child = 0;  // In a branch.
+    std::size_t key_bytes = 0;
+    std::size_t value_bytes = 0;
+    std::uint64_t word = 0;  // The flags in a leaf, and the child's page in a branch.
   };
   struct Level {
     std::vector<Element> elements;
-    std::size_t bytes = 0;
+    std::string data;  // Their keys and values, in turn.
+  };
+  struct Node {
+    std::string first_key;
+    std::uint64_t page = 0;
   };
 
-  absl::Status Add(std::size_t level, Element element);
-  // Writes the first `count` pending elements of `level`. Returns the element for the parent.
-  absl::StatusOr<Element> WriteNode(std::size_t level, std::size_t count);
+  absl::Status Add(std::size_t level, std::string_view key, std::string_view value, std::uint64_t word);
+  // Writes the first `count` pending elements of `level`.
+  absl::StatusOr<Node> WriteNode(std::size_t level, std::size_t count);
   absl::StatusOr<std::uint64_t> EndTree();  // Returns the root page.
-  absl::Status WritePages(std::uint64_t page, std::uint16_t type, std::size_t count, std::string_view body);
-  [[nodiscard]] std::size_t PagesFor(std::string_view body) const;
+  // The contents are `head` and then `data`.
+  absl::Status WritePages(std::uint64_t page, std::uint16_t type, std::size_t count, std::string_view head,
+                          std::string_view data = {});
 
   const WriteAt write_;
   const std::size_t page_bytes_;
   std::uint64_t next_page_ = kHeadPages;
+  std::string pages_;         // The last that were written.
   std::deque<Level> levels_;  // Leaves first.
   std::map<std::string, std::string> buckets_;
 };

@@ -20,7 +20,12 @@ std::string EncodeSigned(std::int64_t value) { return BigEndian64(static_cast<st
 }  // namespace
 
 std::string EncodeRevision(RevisionId id) {
-  return EncodeSigned(id.main.value()) + '_' + EncodeSigned(id.sub);
+  std::string bytes(kRevisionBytes, '_');
+  for (std::size_t i = 0; i < 8; ++i) {
+    bytes[7 - i] = static_cast<char>(id.main.value() >> 8 * i);
+    bytes[kRevisionBytes - 1 - i] = static_cast<char>(id.sub >> 8 * i);
+  }
+  return bytes;
 }
 
 std::optional<RevisionId> DecodeRevision(std::string_view bytes) {
@@ -35,6 +40,7 @@ std::optional<RevisionId> DecodeRevision(std::string_view bytes) {
 Row EncodeChange(const EtcdChange& change) {
   Row row{.key = EncodeRevision(change.id), .value = {}};
   if (change.deletion) row.key += kTombstone;
+  row.value.reserve(KeyValueSize(change.kv));
   AppendKeyValue(row.value, change.deletion ? KeyValueView{.key = change.kv.key, .value = {}} : change.kv);
   return row;
 }

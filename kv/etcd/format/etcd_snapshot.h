@@ -68,6 +68,9 @@ class Snapshot {
   [[nodiscard]] const std::string& storage_version() const { return storage_version_; }  // Empty before 3.6.
   [[nodiscard]] const std::optional<BackupLabel>& label() const { return label_; }
   [[nodiscard]] const Progress& progress() const { return progress_; }
+  [[nodiscard]] bool has_digest() const {
+    return input_->size() % recovery::kBackupPageBytes == recovery::Sha256::kBytes;
+  }
   recovery::BackupBytesInput& input() { return *input_; }
   bolt::BucketReader& file() { return file_; }
 
@@ -85,9 +88,6 @@ class Snapshot {
   Snapshot(std::unique_ptr<recovery::BackupBytesInput> input, bolt::BucketReader file, Progress progress)
       : input_(std::move(input)), file_(std::move(file)), progress_(std::move(progress)) {}
 
-  [[nodiscard]] bool has_digest() const {
-    return input_->size() % recovery::kBackupPageBytes == recovery::Sha256::kBytes;
-  }
   absl::Status CheckDigest(recovery::BackupDigest digest);
   absl::Status ReadMetaRow(std::string_view key, std::string_view value);
 

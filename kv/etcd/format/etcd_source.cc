@@ -144,7 +144,7 @@ bool IsSource(const std::string& path) {
   if (std::filesystem::is_directory(path, error)) return true;
   std::string page_id;
   return std::filesystem::is_regular_file(path, error) && files::ReadAt(path, 0, 8, page_id).ok() &&
-         page_id == std::string(8, '\0');
+         StartsLikeDatabase(page_id);
 }
 
 absl::StatusOr<Snapshot> OpenSource(const std::string& path, recovery::BackupDigest digest,

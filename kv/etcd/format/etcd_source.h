@@ -4,6 +4,7 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "kv/etcd/format/etcd_snapshot.h"
 
@@ -17,6 +18,9 @@ absl::StatusOr<std::unique_ptr<recovery::BackupBytesInput>> OpenLocked(const std
 
 // The file names of the write-ahead log's segments, oldest first. Empty if `directory` cannot be read.
 std::set<std::string> ListWalSegments(const std::string& directory);
+
+// A bbolt file starts with the ID of its first page.
+inline bool StartsLikeDatabase(std::string_view head) { return head.starts_with(std::string(8, '\0')); }
 
 // Whether `path` is a directory, or a file that starts like a bbolt file.
 bool IsSource(const std::string& path);

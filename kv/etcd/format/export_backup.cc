@@ -20,7 +20,6 @@
 #include <utility>
 
 #include "kv/etcd/format/etcd_snapshot.h"
-#include "kv/etcd/format/etcd_source.h"
 #include "kv/etcd/format/export_store.h"
 #include "kv/recovery/backup/restored_directory.h"
 #include "kv/store/directory/disk_store_directory.h"
@@ -30,23 +29,6 @@
 
 namespace cairn::kv::etcd {
 namespace {
-
-class ReportingInput final : public recovery::BackupBytesInput {
- public:
-  ReportingInput(std::unique_ptr<recovery::BackupBytesInput> input, const Progress& progress)
-      : input_(std::move(input)), progress_(progress) {}
-
-  [[nodiscard]] const std::string& name() const override { return input_->name(); }
-  [[nodiscard]] std::uint64_t size() const override { return input_->size(); }
-  absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) override {
-    CAIRN_RETURN_IF_ERROR(progress_("unpacking the backup", offset, size()));
-    return input_->Read(offset, length, out);
-  }
-
- private:
-  const std::unique_ptr<recovery::BackupBytesInput> input_;
-  const Progress& progress_;
-};
 
 absl::Status WriteError(const std::string& path) {
   return absl::UnavailableError(
@@ -166,20 +148,11 @@ absl::StatusOr<Revision> CreateOutput(const std::string& output, const Progress&
 
 }  // namespace
 
-absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
+absl::StatusOr<Revision> ExportBackup(BackupFile& backup, const std::string& output,
                                       const Progress& progress) {
-  if (IsSource(path)) {
-    CAIRN_ASSIGN_OR_RETURN(Snapshot source, OpenSource(path, recovery::BackupDigest::kRequired, progress));
-    return CreateOutput(output, progress, [&](const auto& /*scratch*/, const auto& write) {
-      return CopyDatabase(source, write);
-    });
-  }
-  CAIRN_ASSIGN_OR_RETURN(auto input, recovery::OpenBackupFile(path));
-  CAIRN_ASSIGN_OR_RETURN(const auto backup, recovery::BackupReader::Open(
-                                                std::make_unique<ReportingInput>(std::move(input), progress),
-                                                recovery::BackupDigest::kRequired));
   return CreateOutput(output, progress, [&](const auto& scratch, const auto& write) {
-    return ConvertBackup(*backup, scratch + "/store", write, progress);
+    return backup.etcd ? CopyDatabase(*backup.etcd, write)
+                       : ConvertBackup(*backup.cairn, scratch + "/store", write, progress);
   });
 }
 

@@ -175,8 +175,8 @@ class ExportStream final : public BackupStream {
 
   absl::StatusOr<bool> Prepare() override {
     CAIRN_ASSIGN_OR_RETURN(const bool finished, store_.Step(*writer_));
-    piece_.clear();
     if (!finished) return false;
+    is_prepared_ = true;
     announced_head_ = head_;
     piece_ = head_;
     CAIRN_ASSIGN_OR_RETURN(const ClusterVersion version, schema::ReadClusterVersion(*kv_));
@@ -189,6 +189,7 @@ class ExportStream final : public BackupStream {
 
   absl::StatusOr<std::string> Next() override {
     while (piece_.empty() && !finished_) {
+      piece_.reserve(kExportStepBytes + kExportStepBytes / 4);
       CAIRN_ASSIGN_OR_RETURN(finished_, store_.Step(*writer_));
     }
     if (finished_ && head_ != announced_head_)
@@ -203,7 +204,8 @@ class ExportStream final : public BackupStream {
   void BeginPass() {
     head_.clear();
     writer_.emplace([this](std::uint64_t offset, std::string_view pages) {
-      (offset < writer_->head_bytes() ? head_ : piece_).append(pages);
+      const bool is_head = offset < writer_->head_bytes();
+      if (is_head || is_prepared_) (is_head ? head_ : piece_).append(pages);
       bytes_ = std::max<std::uint64_t>(bytes_, offset + pages.size());
       return absl::OkStatus();
     });
@@ -217,6 +219,7 @@ class ExportStream final : public BackupStream {
   std::string announced_head_;  // The leading pages of the first pass.
   std::string piece_;
   std::uint64_t bytes_ = 0;
+  bool is_prepared_ = false;
   bool finished_ = false;  // The second pass.
   recovery::Sha256 digest_;
 };

@@ -46,9 +46,10 @@ bool MayAccept(const State& own, const v1::StoreOrigin& origin) {
   return BallotOf(origin) >= PromisedBy(own) && BallotOf(origin) > BallotOf(own.origin());
 }
 
-// Decides the next step of the Paxos that chooses one converted store (ADR 29). Members that started on
-// different stores would differ from the first entry on, so a member commits only what a quorum has accepted
-// under one ballot. Every later proposer then meets that store, and must propose it again.
+// Decides the next step of the Paxos that chooses one converted store (docs/internals/migration.md). Members
+// that started on different stores would differ from the first entry on, so a member commits only what a
+// quorum has accepted under one ballot. Every later proposer then meets that store, and must propose it
+// again.
 //
 // A member promises the highest ballot before it copies a store, so that it never accepts below a promise
 // that another has relied on. It begins a ballot only if the highest one cannot succeed among those present,

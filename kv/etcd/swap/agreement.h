@@ -31,7 +31,7 @@ bool IsQuorum(const v1::StoreOrigin& origin, absl::FunctionRef<bool(std::uint64_
 // Whether a member may replace its store with one of this origin.
 bool MayAccept(const State& own, const v1::StoreOrigin& origin);
 
-// Single-decree Paxos whose value is a converted store (docs/adr/0029-conversion-in-place.md). It does no
+// Single-decree Paxos whose value is a converted store (docs/internals/migration.md). It does no
 // I/O. The caller makes each action durable before it shows the new state to peers. One thread.
 class Agreement {
  public:

@@ -16,7 +16,7 @@ const State* ProposerToAnswer(const State& own, const std::vector<State>& presen
 // The member's name and ID.
 std::string NameOfMember(const State& own, std::uint64_t member);
 
-// Decides whose data a proposer proposes (docs/adr/0029-conversion-in-place.md). It does no I/O. One thread.
+// Decides whose data a proposer proposes (docs/internals/migration.md). It does no I/O. One thread.
 class DataComparison {
  public:
   struct Verdict {

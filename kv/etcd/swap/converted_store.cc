@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "kv/etcd/format/backup_file.h"
 #include "kv/etcd/format/etcd_auth.h"
 #include "kv/etcd/format/import_store.h"
-#include "kv/etcd/format/restore_file.h"
 #include "kv/etcd/swap/compared_data.h"
 #include "kv/etcd/swap/replay.h"
 #include "kv/store/directory/disk_store_directory.h"

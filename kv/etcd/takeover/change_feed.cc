@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "kv/etcd/format/restore_file.h"
+#include "kv/etcd/format/backup_file.h"
 #include "kv/etcd/takeover/fence.h"
 #include "kv/etcd/takeover/lease_mirror.h"
 #include "kv/etcd/takeover/source_snapshot.h"

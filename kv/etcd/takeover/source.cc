@@ -46,7 +46,8 @@ absl::StatusOr<client::TlsCredentials> DialCredentialsOf(
     source->RecordFailure(host, MessageOf(status));
     return absl::PermissionDeniedError(fmt::format("the server's {}", MessageOf(status)));
   };
-  return client::WithIdentity(tls::MakeDialCredentials(own, carrier, verify), std::move(identity));
+  return client::WithIdentity(tls::MakeDialCredentials(own, carrier, verify),
+                              [identity] { return identity; });
 }
 
 }  // namespace

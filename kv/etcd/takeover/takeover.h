@@ -12,7 +12,7 @@
 
 namespace cairn::kv::etcd::takeover {
 
-// All that a member runs for --follow-etcd (docs/internals/following.md). Start() and Stop() are for its
+// All that a member runs for --follow-etcd (docs/internals/migration.md). Start() and Stop() are for its
 // owner's thread; the rest is thread-safe.
 class Takeover {
  public:

@@ -21,7 +21,7 @@ struct RepairedFiles {
 };
 
 // Brings the store up to RepairSource::fence, with log entries if possible or else a snapshot, and then
-// rebuilds a damaged log. It may be interrupted at any point. docs/adr/0026-self-repair.md says why this is
+// rebuilds a damaged log. It may be interrupted at any point. docs/internals/integrity.md says why this is
 // safe. REQUIRES: the member has taken no part in Raft since before the search for `source` began.
 class RepairProcedure final : public Procedure {
  public:

@@ -11,7 +11,6 @@
 #include "kv/model/text.h"
 #include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/checksum.h"
@@ -36,14 +35,6 @@ void RememberHistoryIn(const DataDirectory& directory, const std::string& url, A
   options.record_history = [path = directory.path(), owner](std::uint64_t history) {
     return WriteFields(path, kArchivedFile, fmt::format("{}history {:016x}", owner, history));
   };
-}
-
-// The member goes on with the key that it read at its start, of which there may be no other copy.
-absl::Status CheckKeyFile(const std::string& path, const std::string& key_id) {
-  const absl::StatusOr<recovery::ObjectKey> key = recovery::ReadObjectKey(path);
-  if (key.ok() && key->id == key_id) return absl::OkStatus();
-  return absl::DataLossError(
-      fmt::format("the key that encrypts the archive is no longer in {}, and a restore needs it", path));
 }
 
 void LogArchiveEvent(std::string_view event, const absl::Status& cause) {
@@ -90,26 +81,31 @@ cairn::v1::MemberDetails::Archive DetailsOf(const Archiver::Stats& stats) {
 }  // namespace
 
 absl::Status NodeArchive::Open(const Settings& settings) {
+  CAIRN_ASSIGN_OR_RETURN(key_, recovery::ReadOptionalKey(settings.archive_key_file));
+  std::error_code error;
+  if (std::filesystem::is_regular_file(settings.archive_key_file, error))
+    key_file_ = settings.archive_key_file;
   if (!settings.archive) return absl::OkStatus();
   url_ = settings.archive->url;
-  std::error_code error;
   // cairnctl reads it from another working directory.
   if (url_.find(':') == std::string::npos) url_ = std::filesystem::absolute(url_, error);
-  CAIRN_ASSIGN_OR_RETURN(
-      objects_,
-      recovery::OpenObjectStore({.url = url_,
-                                 .key_file = settings.archive->key_file,
-                                 .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),
-                                 // Retention frees space only after it has written a manifest.
-                                 .essential_folder = std::string(recovery::archive::kManifestFolder)}));
-  if (std::filesystem::is_regular_file(settings.archive->key_file, error)) {
-    CAIRN_ASSIGN_OR_RETURN(const recovery::ObjectKey key,
-                           recovery::ReadObjectKey(settings.archive->key_file));
-    key_id_ = key.id;
-  }
+  CAIRN_ASSIGN_OR_RETURN(objects_, recovery::OpenObjectStore(
+                                       {.url = url_,
+                                        .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),
+                                        // Retention frees space only after it has written a manifest.
+                                        .essential_folder = std::string(recovery::archive::kManifestFolder)},
+                                       key_));
   source_ = std::make_unique<recovery::archive::ChangeSource>(recovery::archive::ChangeSource::Options{
       .now = RevisionClock::Estimate, .clock_is_disputed = RevisionClock::IsDisputed});
   return absl::OkStatus();
+}
+
+absl::Status NodeArchive::CheckKeyFile() const {
+  if (!key_ || key_file_.empty()) return absl::OkStatus();
+  const absl::StatusOr<recovery::ObjectKey> key = recovery::ReadObjectKey(key_file_);
+  if (key.ok() && key->id == key_->id) return absl::OkStatus();
+  return absl::DataLossError(fmt::format(
+      "the key that this member encrypts with is no longer in {}, and a restore needs it", key_file_));
 }
 
 void NodeArchive::ReleaseHistory(absl::Duration timeout) {
@@ -144,10 +140,7 @@ class NodeArchive::Writer final : public Part {
     };
     options.read_barrier = [&group] { return raft::AwaitReadBarrier(group, std::chrono::seconds(10)); };
     RememberHistoryIn(storage.directory(), url_, options);
-    if (!archive.key_id_.empty())
-      options.check_key = [path = settings.archive->key_file, id = archive.key_id_] {
-        return CheckKeyFile(path, id);
-      };
+    options.check_key = [&archive] { return archive.CheckKeyFile(); };
     options.log = LogArchiveEvent;
     archiver_ = std::make_unique<Archiver>(*archive.objects_, *source_, std::move(options));
   }

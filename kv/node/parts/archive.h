@@ -1,19 +1,26 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "kv/node/parts/part.h"
 #include "kv/recovery/archive/archiver.h"
+#include "kv/recovery/objects/encrypted_store.h"
 
 namespace cairn::kv::node {
 
-// The archive's destination, and its observer of the store. Without --archive it does nothing. It must
-// outlive the store.
+// The archive's destination, its observer of the store, and the key that it shares with scheduled backups. It
+// must outlive the store.
 class NodeArchive {
  public:
   // Fails only for a bad URL or key file.
   absl::Status Open(const Settings& settings);
   [[nodiscard]] StoreObserver* observer() const { return source_.get(); }
+
+  [[nodiscard]] const std::optional<recovery::ObjectKey>& key() const { return key_; }
+  // Fails if the file no longer has that key, of which there may be no other copy. Blocks; thread-safe.
+  [[nodiscard]] absl::Status CheckKeyFile() const;
 
   [[nodiscard]] std::unique_ptr<Part> MakePart(const PartContext& member) const;
   // Gives up the compacted history that is held for the archive, after waiting for its upload. Thread-safe.
@@ -23,7 +30,8 @@ class NodeArchive {
   class Writer;
 
   std::string url_;
-  std::string key_id_;  // Empty without a key file that can be read again.
+  std::optional<recovery::ObjectKey> key_;
+  std::string key_file_;  // Empty unless it can be read again.
   std::unique_ptr<recovery::ObjectStore> objects_;
   std::unique_ptr<recovery::archive::ChangeSource> source_;
 };

@@ -7,6 +7,7 @@
 
 #include "cairn_version.h"
 #include "kv/model/text.h"
+#include "kv/node/parts/archive.h"
 #include "kv/node/parts/parts.h"
 #include "kv/recovery/backup/backup_directory.h"
 #include "kv/telemetry/log/log.h"
@@ -42,7 +43,7 @@ namespace {
 
 class BackupsPart final : public Part {
  public:
-  explicit BackupsPart(const PartContext& member) : member_(member) {
+  BackupsPart(const PartContext& member, const NodeArchive& archive) : member_(member) {
     const Settings& settings = member.settings;
     if (!settings.backup) return;
     const DirectoryOwner& identity = member.storage.identity();
@@ -52,9 +53,16 @@ class BackupsPart final : public Part {
         .path = settings.backup->directory,
         .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
         .retention = settings.backup->retention,
-        .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
-    schedule_.emplace(BackupOptionsOf(member.storage, member.replica, settings.backup->interval),
-                      recovery::MakeDirectoryTarget(directory));
+        .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),
+        .key = archive.key()};
+    auto options = BackupOptionsOf(member.storage, member.replica, settings.backup->interval);
+    // Without its key a backup is useless, and must not be reported as a success.
+    options.make_image =
+        [&archive, make = std::move(options.make_image)]() -> absl::StatusOr<std::unique_ptr<StoreImage>> {
+      CAIRN_RETURN_IF_ERROR(archive.CheckKeyFile());
+      return make();
+    };
+    schedule_.emplace(std::move(options), recovery::MakeDirectoryTarget(directory));
   }
 
   absl::Status Step(const Tick& tick) override {
@@ -98,6 +106,8 @@ class BackupsPart final : public Part {
 
 }  // namespace
 
-std::unique_ptr<Part> MakeBackups(const PartContext& member) { return std::make_unique<BackupsPart>(member); }
+std::unique_ptr<Part> MakeBackups(const PartContext& member, const NodeArchive& archive) {
+  return std::make_unique<BackupsPart>(member, archive);
+}
 
 }  // namespace cairn::kv::node

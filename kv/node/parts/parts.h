@@ -34,7 +34,8 @@ std::unique_ptr<Part> MakeTracing(const PartContext& member);
 std::unique_ptr<Part> MakeRepair(const PartContext& member, const RepairHistory& history);
 // With --follow-etcd, puts itself between the clients and Raft, and between the database and `hub`.
 absl::StatusOr<std::unique_ptr<Part>> MakeTakeover(PartContext& member, RevisionFeed& hub);
-std::unique_ptr<Part> MakeBackups(const PartContext& member);
+class NodeArchive;
+std::unique_ptr<Part> MakeBackups(const PartContext& member, const NodeArchive& archive);
 
 // For --backup-dir and for the archive's bases.
 recovery::BackupSchedule::Options BackupOptionsOf(const NodeStorage& storage, raft::Group& group,

@@ -59,17 +59,25 @@ class SpaceJobs final : public Part {
                .disk_is_low = disk_is_low_,
                .kept = KeptByApplier()};
     }
-    if (member_.Begins(kAutoCompaction, "auto-compaction")) auto_compaction_.Step(tick.now);
+    if (member_.Begins(kAutoCompaction, "auto-compaction")) Audit(auto_compaction_.Step(tick.now));
     database_.ReclaimSpace(room_);
     return absl::OkStatus();
   }
 
   void Extend(ApiDependencies& api) override {
+    audit_log_ = api.auth.audit_log;
     api.backend_quota = &quota_;
     api.space_account = &storage_.space_account();
   }
 
  private:
+  void Audit(std::optional<Revision> compacted) {
+    if (!compacted || audit_log_ == nullptr) return;
+    audit_log_->Append({.method = "/etcdserverpb.KV/Compact",
+                        .address = "automatic",
+                        .request = fmt::format(R"({{"revision":"{}"}})", *compacted)});
+  }
+
   // The store tells whether it came from etcd, because a member that joined later has none of etcd's files. A
   // leader has the cluster's store, so one successful read is enough.
   bool KeepsAllHistory() {
@@ -110,6 +118,7 @@ class SpaceJobs final : public Part {
   RootGroup as_root_{member_.replica, database_};
   absl::StatusOr<bool> was_converted_;  // An error until it is read.
   AutoCompaction auto_compaction_;
+  api::AuditLog* audit_log_ = nullptr;
   SizeForQuota size_;  // The quota serializes its calls.
   BackendQuota quota_{as_root_,
                       {.bytes = quota_bytes_, .self = member_.self()},

@@ -127,10 +127,11 @@ absl::Status CheckTlsFiles(std::optional<tls::Policy> policy) {
   return tls::Credentials::Parse(*policy, contents).status();
 }
 
-absl::Status CheckLogOutput(const std::string& output) {
+absl::Status CheckOutput(const std::string& output, bool creates_directories) {
   if (output == "stderr" || output == "stdout" || output == kJournalOutput || IsPipe(output))
     return absl::OkStatus();
-  if (std::error_code error; std::filesystem::exists(output, error)) return CheckWritableFile(output);
+  if (std::error_code error; !creates_directories || std::filesystem::exists(output, error))
+    return CheckWritableFile(output);
   return CheckWritableDirectory(std::filesystem::path(output).parent_path());
 }
 
@@ -142,13 +143,12 @@ absl::Status CheckNamedFiles(const Settings& settings) {
   const std::optional<JwtOptions>& jwt = settings.auth.jwt;
   if (jwt && !IsPipe(jwt->private_key_file) && !IsPipe(jwt->public_key_file))
     CAIRN_RETURN_IF_ERROR(Annotate(auth::JwtSigner::Open(*jwt).status(), "--auth-token"));
-  if (const std::string& audit = settings.auth.audit_log_file; !audit.empty() && !IsPipe(audit))
-    CAIRN_RETURN_IF_ERROR(Annotate(CheckWritableFile(audit), "--audit-log"));
-  if (settings.archive && !settings.archive->key_file.empty() && !IsPipe(settings.archive->key_file))
-    CAIRN_RETURN_IF_ERROR(
-        Annotate(recovery::ReadObjectKey(settings.archive->key_file).status(), "--archive-key-file"));
+  for (const std::string& output : settings.auth.audit_outputs)
+    CAIRN_RETURN_IF_ERROR(Annotate(CheckOutput(output, /*creates_directories=*/false), "--audit-log"));
+  if (const std::string& key = settings.archive_key_file; !key.empty() && !IsPipe(key))
+    CAIRN_RETURN_IF_ERROR(Annotate(recovery::ReadObjectKey(key).status(), "--archive-key-file"));
   for (const std::string& output : settings.log.outputs)
-    CAIRN_RETURN_IF_ERROR(Annotate(CheckLogOutput(output), "--log-outputs"));
+    CAIRN_RETURN_IF_ERROR(Annotate(CheckOutput(output, /*creates_directories=*/true), "--log-outputs"));
   const bool enables_auth = !settings.root_password_file.empty();
   if (enables_auth) CAIRN_RETURN_IF_ERROR(auth::ReadRootPassword(settings.root_password_file).status());
   return JoinCredentials(settings).CheckUsable(enables_auth && settings.self_managed);

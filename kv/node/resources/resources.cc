@@ -10,6 +10,7 @@
 
 #include "kv/telemetry/log/log.h"
 #include "raft/base/files.h"
+#include "raft/log/entropy.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -92,6 +93,7 @@ Resources DetectResources(const Settings& settings) {
   Resources resources = ChooseResources(settings, ReadCgroupLimits(&ReadKernelFile), AffinityCores());
   resources.store_volume_bytes = VolumeBytesAt(settings.data_directory);
   resources.log_volume_bytes = VolumeBytesAt(settings.log_directory);
+  resources.flush_permille -= RandomNonZero() % 250;
   LogInfo("sizing caches, budgets and threads",
           {{"memory_limit", resources.memory_bytes ? fmt::to_string(*resources.memory_bytes) : "none"},
            {"memory_limit_from", settings.memory_limit ? "flag" : "cgroup"},

@@ -23,6 +23,9 @@ struct Resources {
   // The sizes of the file systems of the store and of the log. The maximum if unknown.
   std::uint64_t store_volume_bytes = UINT64_MAX;
   std::uint64_t log_volume_bytes = UINT64_MAX;
+  // How much of each budget fills before a flush. Members apply the same entries, so with equal thresholds
+  // all would flush at the same moment, and every quorum would wait for a busy disk.
+  std::uint64_t flush_permille = 1000;
 
   // A budget that is `smallest` at kSmallestMemoryLimit and grows in proportion to the limit, up to `full`.
   [[nodiscard]] std::size_t Scale(std::size_t smallest, std::size_t full) const;
@@ -32,7 +35,8 @@ struct Resources {
 
 Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores);
 
-// Calls ChooseResources() with this process's limits, measures the volumes, and logs the result.
+// Calls ChooseResources() with this process's limits, measures the volumes, draws `flush_permille`, and logs
+// the result.
 Resources DetectResources(const Settings& settings);
 
 }  // namespace cairn::kv::node

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <string>
 
-#include "kv/etcd/format/restore_file.h"
+#include "kv/etcd/format/backup_file.h"
 #include "kv/node/node_options.h"
 #include "kv/recovery/archive/restore.h"
 #include "kv/recovery/repair/offline_probes.h"
@@ -32,13 +32,14 @@ Progress LogRestoreProgress() {
 absl::StatusOr<recovery::RestoredMember> RestoreSource(const Settings& settings,
                                                        const RestoreSettings& restore) {
   if (!restore.is_archive()) {
-    if (const std::string warning = recovery::WarningOfBackup(restore.source); !warning.empty())
+    CAIRN_ASSIGN_OR_RETURN(const auto key, recovery::ReadOptionalKey(restore.key_file));
+    CAIRN_ASSIGN_OR_RETURN(
+        etcd::BackupFile file,
+        etcd::BackupFile::Open(restore.source, key, recovery::BackupDigest::kRequired, LogRestoreProgress()));
+    for (const std::string& warning : file.Warnings())
       LogWarning("the backup has a warning", {{"text", warning}});
-    if (const std::string dropped = etcd::WarningOfDroppedQuotas(restore.source); !dropped.empty())
-      LogWarning(dropped);
-    const std::int64_t usual_bump = etcd::WasWrittenByEtcd(restore.source) ? 0 : kRevisionBump;
-    return etcd::RestoreFile(settings, restore.source, recovery::BackupDigest::kRequired,
-                             restore.revision_bump.value_or(usual_bump), LogRestoreProgress());
+    return file.Restore(settings,
+                        restore.revision_bump.value_or(file.was_written_by_etcd() ? 0 : kRevisionBump));
   }
   return recovery::archive::RestoreMember(
       settings, {.url = restore.source,

@@ -270,6 +270,7 @@ void Archiver::Upload(Uploader& uploader) {
   if (before.new_base && !uploader.has_unlisted_base()) term_.new_base.reset();
   term_.manifest = uploader.stored();
   term_.error = status;
+  term_.write_once = uploader.is_write_once();
   term_.archived_at = uploader.archived_at();
   if (!status.ok()) {
     ++failures_;
@@ -344,7 +345,8 @@ absl::StatusOr<Inventory> Archiver::Survey(const Term& before) {
 
 absl::Status Archiver::ExpireAndMerge(const Term& before) {
   CAIRN_ASSIGN_OR_RETURN(Inventory inventory, Survey(before));
-  absl::Status status = CleanUp(objects_, *before.manifest, inventory, before.recent.get());
+  absl::Status status =
+      CleanUp(objects_, *before.manifest, inventory, before.recent.get(), before.write_once);
   const auto first_base = FindNewFirstBase(objects_, *before.manifest, options_.retention, inventory);
   status.Update(first_base.status());
   const absl::MutexLock lock(&mu_);

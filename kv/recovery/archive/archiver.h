@@ -90,6 +90,7 @@ class Archiver {
     absl::Status cleanup_error = absl::OkStatus();
     std::optional<pb::Base> new_base = {};  // Until the base is listed.
     bool distrusted = false;                // The newest base and the changes after it may not restore.
+    bool write_once = false;
     std::optional<std::uint64_t> first_base = {};  // Until the uploader has it.
     Coverage coverage = {};
     bool predecessor_is_back = false;

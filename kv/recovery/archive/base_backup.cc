@@ -1,44 +1,28 @@
 #include "kv/recovery/archive/base_backup.h"
 
-#include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 
 namespace cairn::kv::recovery::archive {
 namespace {
 
-// BackupReader never reads before its previous offset, so a download can serve it.
-class BaseInput final : public BackupBytesInput {
- public:
-  BaseInput(std::unique_ptr<ObjectReader> reader, std::string name, std::uint64_t size,
-            const Progress& progress)
-      : reader_(std::move(reader)), name_(std::move(name)), size_(size), progress_(progress) {}
-
-  [[nodiscard]] const std::string& name() const override { return name_; }
-  [[nodiscard]] std::uint64_t size() const override { return size_; }
-
-  absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) override {
-    CAIRN_ASSERT(offset >= start_ && offset <= start_ + buffer_.size(), "read at {} after {}", offset,
-                 start_);
-    while (start_ + buffer_.size() < offset + length) {
-      buffer_.erase(0, offset - start_);
-      start_ = offset;
-      const absl::StatusOr<std::string> piece = reader_->Next();
-      if (!piece.ok()) return ObjectError(name_, piece.status());
-      if (piece->empty()) return ObjectError(name_, absl::DataLossError("it is truncated"));
-      buffer_ += *piece;
-    }
-    out.assign(buffer_, offset - start_, length);
-    return progress_("reading a base backup", offset, size_);
-  }
-
- private:
-  const std::unique_ptr<ObjectReader> reader_;
-  const std::string name_;
-  const std::uint64_t size_;
-  const Progress& progress_;
-  std::string buffer_;
-  std::uint64_t start_ = 0;  // The offset of `buffer_`.
-};
+absl::StatusOr<std::unique_ptr<BackupReader>> DownloadBase(ObjectStore& objects, const std::string& name,
+                                                           std::uint64_t bytes, const Progress& progress) {
+  auto object = objects.Read(name);
+  if (!object.ok()) return ObjectError(name, object.status());
+  auto next = [reader = *std::move(object), name, bytes, progress,
+               done = std::uint64_t{0}]() mutable -> absl::StatusOr<std::string> {
+    CAIRN_RETURN_IF_ERROR(progress("reading a base backup", done, bytes));
+    absl::StatusOr<std::string> piece = reader->Next();
+    if (!piece.ok()) return ObjectError(name, piece.status());
+    done += piece->size();
+    return piece;
+  };
+  auto input = std::make_unique<BackupStreamInput>(name, std::move(next));
+  CAIRN_RETURN_IF_ERROR(input->ReadSizeFromHeader());
+  auto reader = BackupReader::Open(std::move(input), BackupDigest::kRequired);
+  if (absl::IsInvalidArgument(reader.status())) return absl::DataLossError(reader.status().message());
+  return reader;
+}
 
 absl::Status UploadBase(ObjectStore& objects, const std::string& name, std::unique_ptr<BackupSource> source,
                         const Progress& progress) {
@@ -82,36 +66,20 @@ absl::StatusOr<pb::Base> WriteBase(ObjectStore& objects, const pb::Manifest& man
 }
 
 absl::StatusOr<std::uint64_t> ReadBaseHeader(ObjectStore& objects, std::uint64_t history, pb::Base& base) {
-  const std::string name = BaseName(history, base);
-  const auto damaged = [&](const absl::Status& cause) {
-    return ObjectError(name, absl::DataLossError(cause.message()));
-  };
-  auto object = objects.Read(name);
-  if (!object.ok()) return ObjectError(name, object.status());
-  const Progress progress = IgnoreProgress;
-  BaseInput input(*std::move(object), name, 0, progress);
-  std::string head;
-  CAIRN_RETURN_IF_ERROR(input.Read(0, kBackupPreludeBytes, head));
-  const absl::StatusOr<std::size_t> head_bytes = BackupHeaderBytes(head);
-  if (!head_bytes.ok()) return damaged(head_bytes.status());
-  CAIRN_RETURN_IF_ERROR(input.Read(0, *head_bytes, head));
-  const absl::StatusOr<BackupInfo> info = DecodeBackupHeader(head);
-  if (!info.ok()) return damaged(info.status());
-  base.set_bytes(BackupBytes(*info, head.size()) + Sha256::kBytes);
-  base.mutable_position()->set_revision(info->revision.value());
-  base.mutable_position()->set_keys(info->keys);
-  return info->cluster_id;
+  CAIRN_ASSIGN_OR_RETURN(const auto reader,
+                         DownloadBase(objects, BaseName(history, base), 0, IgnoreProgress));
+  base.set_bytes(reader->size());
+  base.mutable_position()->set_revision(reader->info().revision.value());
+  base.mutable_position()->set_keys(reader->info().keys);
+  return reader->info().cluster_id;
 }
 
 absl::StatusOr<std::unique_ptr<BackupReader>> OpenBase(ObjectStore& objects, std::uint64_t history,
                                                        const pb::Base& base, const Progress& progress) {
   const std::string name = BaseName(history, base);
-  auto object = objects.Read(name);
-  if (!object.ok()) return ObjectError(name, object.status());
-  auto reader = BackupReader::Open(
-      std::make_unique<BaseInput>(*std::move(object), name, base.bytes(), progress), BackupDigest::kRequired);
-  if (absl::IsInvalidArgument(reader.status())) return absl::DataLossError(reader.status().message());
-  if (reader.ok() && (*reader)->info().revision.value() != base.position().revision())
+  auto reader = DownloadBase(objects, name, base.bytes(), progress);
+  if (reader.ok() &&
+      ((*reader)->info().revision.value() != base.position().revision() || (*reader)->size() != base.bytes()))
     return ObjectError(name, absl::DataLossError("it has the contents of another object"));
   return reader;
 }

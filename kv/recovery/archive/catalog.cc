@@ -87,6 +87,10 @@ class CatalogReader {
 
   absl::Status Add(const std::string& name) {
     const absl::StatusOr<pb::Manifest> read = ReadManifest(objects_, name);
+    if (const auto history = HistoryOfManifest(name); history && IsColdObject(read.status())) {
+      catalog_.cold.emplace(*history, read.status());
+      return absl::OkStatus();
+    }
     if (!read.ok()) return Note(name, read.status());
     if (!read->recovered()) ++slots_[ManifestCopyName(*read)];
     pb::Manifest& newest = by_run_.try_emplace(LastRun(*read).id(), *read).first->second;
@@ -112,11 +116,15 @@ class CatalogReader {
 
   absl::Status AddUnlistedFolders() {
     for (const std::uint64_t history : folders_) {
-      if (std::ranges::count(catalog_.histories, history, &pb::Manifest::history) > 0) continue;
+      if (std::ranges::count(catalog_.histories, history, &pb::Manifest::history) > 0 ||
+          catalog_.cold.contains(history))
+        continue;
       const absl::StatusOr<pb::Manifest> made = ManifestOfBases(objects_, history);
       if (made.ok()) {
         catalog_.histories.push_back(*made);
         NoteLost(history, "only its base backups can be restored, without the changes after them");
+      } else if (IsColdObject(made.status())) {
+        catalog_.cold.emplace(history, made.status());
       } else if (!absl::IsNotFound(made.status())) {
         CAIRN_RETURN_IF_ERROR(Note(BaseFolder(history), made.status()));
       }
@@ -154,7 +162,18 @@ std::string Catalog::IdOf(const pb::Manifest& history) const {
   return fmt::format("{:016x}", shared ? LastRun(history).id() : history.history());
 }
 
+std::vector<std::uint64_t> Catalog::ColdHistories() const {
+  std::vector<std::uint64_t> ids;
+  for (const auto& [history, error] : cold) {
+    if (std::ranges::count(histories, history, &pb::Manifest::history) == 0) ids.push_back(history);
+  }
+  return ids;
+}
+
 absl::StatusOr<std::vector<const pb::Manifest*>> Catalog::Find(std::string_view id) const {
+  for (const std::uint64_t history : ColdHistories()) {
+    if (histories.empty() || ParseHistoryId(id) == history) return cold.at(history);
+  }
   if (histories.empty())
     return problems.empty() ? absl::NotFoundError("the destination holds no archive") : problems.front();
   std::vector<const pb::Manifest*> found;
@@ -176,6 +195,8 @@ std::string Catalog::Describe() const {
                   : archive::Describe(span.bases(0).position()) + " to " + archive::Describe(span.end());
     }
   }
+  for (const std::uint64_t history : ColdHistories())
+    text += fmt::format("\n  history {:016x}: in cold storage", history);
   return text;
 }
 

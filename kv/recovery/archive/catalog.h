@@ -18,11 +18,14 @@ struct Catalog {
   std::vector<pb::Manifest> histories;   // The most recently written first.
   std::vector<pb::Manifest> superseded;  // Of runs that another has continued.
   std::vector<absl::Status> problems;  // Manifests that are lost or damaged, or need another key or program.
+  std::map<std::uint64_t, absl::Status> cold;  // By history, the error for a manifest in cold storage.
 
   // The ID that users see. Copies of a data directory can share a history's past; they get their run's ID.
   [[nodiscard]] std::string IdOf(const pb::Manifest& history) const;
   // The history with this ID, or all if `id` is empty. An error instead of none.
   [[nodiscard]] absl::StatusOr<std::vector<const pb::Manifest*>> Find(std::string_view id) const;
+  // The histories that have no other manifests than those.
+  [[nodiscard]] std::vector<std::uint64_t> ColdHistories() const;
   // One line for each history, each after a line break.
   [[nodiscard]] std::string Describe() const;
 };

@@ -45,16 +45,22 @@ class CleanupPass {
               RecentSegments* recent)
       : objects_(objects), manifest_(manifest), catalog_(catalog), recent_(recent) {}
 
-  absl::Status Run(const Inventory& inventory) {
+  absl::Status Run(const Inventory& inventory, bool write_once) {
     CollectExpiredBases(inventory);
     CollectExpiredChanges(inventory.changes);
+    if (write_once) {
+      for (const pb::Manifest& old : catalog_.superseded) {
+        if (EndOf(old).segment() < manifest_.spans(0).first_segment()) CollectManifest(old);
+      }
+      return DeleteCollected();
+    }
     absl::Status status = CollectMergedParts(inventory.changes);
     CAIRN_RETURN_IF_ERROR(DeleteCollected());  // A merge may need the space.
     for (std::span rest(inventory.changes.objects); !rest.empty();) {
       const std::size_t count = MergeLength(manifest_, rest);
       const absl::Status merged = Merge(rest.first(count));
-      status.Update(merged);
-      if (!merged.ok() && !absl::IsDataLoss(merged)) break;
+      if (!IsColdObject(merged)) status.Update(merged);
+      if (!merged.ok() && !absl::IsDataLoss(merged) && !IsColdObject(merged)) break;
       rest = rest.subspan(count);
     }
     CollectSupersededManifests();
@@ -74,8 +80,11 @@ class CleanupPass {
   void CollectSupersededManifests() {
     // Until the successor has filled both slots, they are its substitute.
     if (manifest_.recovered() || LastRun(manifest_).version() < 2) return;
-    for (const pb::Manifest& old : catalog_.superseded)
-      unneeded_.insert(unneeded_.end(), {ManifestCopyName(old), ManifestName(old, 0), ManifestName(old, 1)});
+    for (const pb::Manifest& old : catalog_.superseded) CollectManifest(old);
+  }
+
+  void CollectManifest(const pb::Manifest& old) {
+    unneeded_.insert(unneeded_.end(), {ManifestCopyName(old), ManifestName(old, 0), ManifestName(old, 1)});
   }
 
   void CollectExpiredBases(const Inventory& inventory) {
@@ -117,7 +126,7 @@ class CleanupPass {
       const absl::Status intact = ReadSegments(objects_, manifest_.history(), whole.range).status();
       if (intact.ok()) {
         unneeded_.insert(unneeded_.end(), parts.begin(), parts.end());
-      } else {
+      } else if (!IsColdObject(intact)) {
         status.Update(ObjectError(NameOf(whole), intact));
       }
     }
@@ -161,12 +170,12 @@ class CleanupPass {
 }  // namespace
 
 absl::Status CleanUp(ObjectStore& objects, const pb::Manifest& manifest, const Inventory& inventory,
-                     RecentSegments* recent) {
+                     RecentSegments* recent, bool write_once) {
   CAIRN_ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(objects, {.cluster = manifest.cluster(),
                                                                       .history = manifest.history()}));
   if (catalog.histories.empty())
     return absl::UnavailableError("the destination has no manifest of this history");
-  return CleanupPass(objects, manifest, catalog, recent).Run(inventory);
+  return CleanupPass(objects, manifest, catalog, recent).Run(inventory, write_once);
 }
 
 namespace {
@@ -194,7 +203,7 @@ absl::StatusOr<std::optional<std::uint64_t>> FindNewFirstBase(ObjectStore& objec
   for (const pb::Base* base : std::views::reverse(bases)) {
     if (!inventory.CheckBase(manifest, *base).ok()) continue;
     absl::Status intact = VerifyBase(objects, manifest.history(), *base, IgnoreProgress);
-    if (intact.ok()) return std::optional(base->id());
+    if (intact.ok() || IsColdObject(intact)) return std::optional(base->id());
     if (!absl::IsDataLoss(intact) && !absl::IsFailedPrecondition(intact)) return intact;
     inventory.damaged_bases[base->id()] = absl::DataLossError(intact.message());
   }

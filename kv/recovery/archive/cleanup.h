@@ -52,10 +52,12 @@ class RecentSegments {
 
 // Deletes the history's expired objects and superseded manifests, and merges small objects. It is safe to
 // interrupt, and to run with an old manifest. `recent` may be null. Blocks the archiver's cleanup thread.
-// REQUIRES: `manifest` was stored.
+// REQUIRES: `manifest` was stored. A `write_once` destination keeps young objects, so only expired ones are
+// touched.
 absl::Status CleanUp(ObjectStore& objects, const pb::Manifest& manifest, const Inventory& inventory,
-                     RecentSegments* recent);
+                     RecentSegments* recent, bool write_once = false);
 
+// A base in cold storage counts as intact, as it was when it was read back after its upload.
 // Returns the ID of a base before which no moment is within the retention, unless that is the first. It goes
 // by the manifest's age, never by a date. It reads the whole base, because those before it are the only
 // substitute, and notes damage in the inventory. A base keeps a longer retention of its own, because the

@@ -334,7 +334,7 @@ absl::StatusOr<Target> FindTarget(ObjectStore& objects, const Catalog& catalog, 
                                   const Progress& progress) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<const pb::Manifest*> histories, catalog.Find(id));
   // The only one that has the moment may still be that of another cluster.
-  if (histories.size() > 1)
+  if (histories.size() > 1 || (id.empty() && !catalog.ColdHistories().empty()))
     return absl::InvalidArgumentError(
         "the archive has several histories; choose one with --archive-history:" + catalog.Describe());
   if (!moment) CAIRN_RETURN_IF_ERROR(CheckEndIsNewest(objects, *histories.front()));

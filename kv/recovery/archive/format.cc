@@ -139,6 +139,11 @@ std::optional<std::uint64_t> ParseHistoryId(std::string_view text) {
   return fmt::format("{:016x}", history) == text ? std::optional(history) : std::nullopt;
 }
 
+std::optional<std::uint64_t> HistoryOfManifest(std::string_view name) {
+  name.remove_prefix(name.find('-') + 1);
+  return ParseHistoryId(name.substr(0, name.find('-')));
+}
+
 std::string HistoryFolder(std::uint64_t history) { return fmt::format("{:016x}/", history); }
 std::string BaseFolder(std::uint64_t history) { return HistoryFolder(history) + "bases/"; }
 std::string ChangesFolder(std::uint64_t history) { return HistoryFolder(history) + "changes/"; }

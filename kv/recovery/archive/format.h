@@ -44,6 +44,7 @@ std::string ManifestName(const pb::Manifest& manifest, std::uint64_t version);
 // A copy in the history's folder. It is renewed when more than the end changes, and after this many versions.
 inline constexpr std::uint64_t kVersionsPerCopy = 128;
 std::string ManifestCopyName(const pb::Manifest& manifest);
+std::optional<std::uint64_t> HistoryOfManifest(std::string_view name);  // Also of a copy.
 std::string HistoryFolder(std::uint64_t history);
 std::optional<std::uint64_t> ParseHistoryId(std::string_view text);
 std::string BaseFolder(std::uint64_t history);

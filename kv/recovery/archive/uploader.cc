@@ -15,6 +15,9 @@ namespace {
 // Below the time for which compacted changes are held.
 constexpr std::int64_t kAwaitMountMs = 30'000;
 
+// Bounds the segments that a reader of a write-once archive follows beyond the manifest.
+constexpr std::int64_t kWriteOnceManifestMs = 900'000;
+
 bool MayPrecede(const pb::Position& earlier, const pb::Position& later) {
   return earlier.index() <= later.index() && earlier.term() <= later.term() &&
          earlier.revision() <= later.revision();
@@ -40,9 +43,8 @@ absl::Status Uploader::Step() {
   if (!IsDue()) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(CheckStored());
   // New names help if the destination takes no more versions of the present ones.
-  if (!upload_ &&
-      LastRun(manifest_).version() >= (manifest_failures_ >= 2 ? 2 : options_.pace.manifests_per_run))
-    StartRun();
+  const std::uint64_t versions = manifest_failures_ >= 2 ? 2 : options_.pace.manifests_per_run;
+  if (!upload_ && (name_taken_ || (!write_once_ && LastRun(manifest_).version() >= versions))) StartRun();
   if (!gap_.ok()) CAIRN_RETURN_IF_ERROR(StartSpan());
   absl::Status uploaded = UploadChanges();
   if (!gap_.ok()) {
@@ -50,11 +52,13 @@ absl::Status Uploader::Step() {
     uploaded = UploadChanges();
   }
   // Retention must go on, or a full destination would stay full.
-  if (absl::IsResourceExhausted(uploaded) && options_.confirm().ok()) uploaded.Update(WriteManifest());
+  if (absl::IsResourceExhausted(uploaded) && !write_once_ && options_.confirm().ok())
+    uploaded.Update(WriteManifest());
   CAIRN_RETURN_IF_ERROR(uploaded);
   ListNewBase();
   if (changed_) upload_due_ = aged_at_.monotonic + options_.pace.upload_ms;
-  if (changed_ || aged_at_.monotonic >= manifest_due_) CAIRN_RETURN_IF_ERROR(WriteManifest());
+  if (changed_ || aged_at_.monotonic >= manifest_due_)
+    CAIRN_RETURN_IF_ERROR(write_once_ ? StoreWriteOnce() : WriteManifest());
   CAIRN_ASSERT(EndOf(*stored_).segment() == next_segment_, "{} of {} segments are listed",
                EndOf(*stored_).segment(), next_segment_);
   if (last_cut_) archived_at_ = last_cut_->monotonic;
@@ -148,6 +152,7 @@ void Uploader::StartRun() {
   run.set_id(options_.new_id());
   run.set_first_segment(next_segment_);
   changed_ = true;
+  name_taken_ = false;
 }
 
 // Looks for a history that ends in this store's past. Cluster IDs do not suffice: equal flags give equal IDs.
@@ -235,6 +240,12 @@ absl::StatusOr<Uploader::Upload> Uploader::Cut() {
   return upload;
 }
 
+std::optional<std::string> Uploader::Obstacle(const std::string& name, const absl::Status& error) {
+  if (!absl::IsPermissionDenied(error) && !absl::IsUnknown(error)) return std::nullopt;
+  absl::StatusOr<std::string> bytes = objects_.Get(name, kMaxObjectBytes);
+  return bytes.ok() ? std::optional(*std::move(bytes)) : std::nullopt;
+}
+
 absl::Status Uploader::Send(Upload& upload) {
   while (!upload.frame.empty() || upload.has_records()) {
     if (upload.frame.empty()) {
@@ -243,8 +254,11 @@ absl::Status Uploader::Send(Upload& upload) {
       CAIRN_ASSIGN_OR_RETURN(upload.frame, std::move(frame));
     }
     const SegmentRange range{.run = LastRun(manifest_).id(), .first = next_segment_, .last = next_segment_};
-    CAIRN_RETURN_IF_ERROR(objects_.Put(range.Name(manifest_.history()), upload.frame));
-    if (options_.recent != nullptr) options_.recent->Add(range.Name(manifest_.history()), upload.frame);
+    const std::string name = range.Name(manifest_.history());
+    // A write-once destination refuses the retry of a write whose response was lost.
+    if (absl::Status put = objects_.Put(name, upload.frame); !put.ok() && Obstacle(name, put) != upload.frame)
+      return put;
+    if (options_.recent != nullptr) options_.recent->Add(name, upload.frame);
     manifest_.set_bytes_since_base(manifest_.bytes_since_base() + upload.frame.size());
     upload.frame.clear();
     ++next_segment_;
@@ -321,13 +335,30 @@ absl::Status Uploader::WriteManifest() {
   next->mutable_runs()->rbegin()->set_version(version);
   const absl::Status written = objects_.Put(ManifestName(*next, version), EncodeFrame(*next));
   manifest_failures_ = written.ok() ? 0 : manifest_failures_ + 1;
+  name_taken_ = Obstacle(ManifestName(*next, version), written).has_value();
+  // A destination that takes a new name right after it has refused an overwrite is not merely failing.
+  if (std::exchange(overwrite_refused_, name_taken_ && version <= 3) && written.ok() && version == 1)
+    write_once_ = true;
   CAIRN_RETURN_IF_ERROR(written);
   manifest_.mutable_runs()->rbegin()->set_version(version);
   stored_ = std::move(next);
   changed_ = false;
-  manifest_due_ = aged_at_.monotonic + options_.pace.idle_manifest_ms;
+  manifest_due_ = aged_at_.monotonic + (write_once_ ? kWriteOnceManifestMs : options_.pace.idle_manifest_ms);
   WriteCopy();
   return absl::OkStatus();
+}
+
+absl::Status Uploader::StoreWriteOnce() {
+  const bool listed = LastRun(manifest_).id() == LastRun(*stored_).id();
+  if (listed && !copy_outdated_ && aged_at_.monotonic < manifest_due_) {
+    stored_ = std::make_shared<const pb::Manifest>(manifest_);
+    changed_ = false;
+    return absl::OkStatus();
+  }
+  if (listed || name_taken_) StartRun();
+  // Readers may take version 1 for that of a deposed leader.
+  manifest_.mutable_runs()->rbegin()->set_version(1);
+  return WriteManifest();
 }
 
 // A failure does not hold up the archive: the next manifest tries again.

@@ -77,6 +77,9 @@ class Uploader {
   [[nodiscard]] const std::shared_ptr<const pb::Manifest>& stored() const { return stored_; }
   // Whether that manifest has been missing for so long that a new run should take over.
   [[nodiscard]] bool is_lost() const;
+  // Whether the destination has refused to replace a manifest. Each run then has a single one, and readers
+  // find the end of the history in its later segments.
+  [[nodiscard]] bool is_write_once() const { return write_once_; }
   [[nodiscard]] std::uint64_t previous_writer() const { return previous_writer_; }
   // The destination has all that was acknowledged by this monotonic time.
   [[nodiscard]] std::optional<std::int64_t> archived_at() const { return archived_at_; }
@@ -118,6 +121,9 @@ class Uploader {
   absl::StatusOr<std::string> NextFrame(Upload& upload);
   void ListNewBase();
   absl::Status WriteManifest();
+  absl::Status StoreWriteOnce();
+  // The contents of the object, if `error` is a refusal to replace it.
+  std::optional<std::string> Obstacle(const std::string& name, const absl::Status& error);
   void WriteCopy();
 
   ObjectStore& objects_;
@@ -137,7 +143,10 @@ class Uploader {
   std::uint64_t next_segment_ = 0;
   std::uint64_t span_start_index_ = 0;
   std::uint64_t previous_writer_ = 0;
-  int manifest_failures_ = 0;  // Consecutive ones.
+  int manifest_failures_ = 0;       // Consecutive ones.
+  bool overwrite_refused_ = false;  // The last manifest could not replace an object, as none of its run had.
+  bool name_taken_ = false;         // The next manifest of this run would be refused.
+  bool write_once_ = false;
   bool copy_outdated_ = false;
   bool needs_all_rows_ = false;
   bool changed_ = true;  // Since the last manifest, other than in time.

@@ -25,13 +25,19 @@ absl::StatusOr<std::vector<BackupName>> BackupDirectory::List() const {
 
 absl::Status BackupDirectory::Create() {
   reader_.reset();
-  return partial_.Create();
+  CAIRN_RETURN_IF_ERROR(partial_.Create());
+  auto file =
+      std::make_unique<ForwardingWriter>([this](std::string_view bytes) { return partial_.Append(bytes); });
+  CAIRN_ASSIGN_OR_RETURN(writer_, Encrypting(std::move(file), kBackupObjectName, options_.key));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> BackupDirectory::VerifyNext() {
   if (reader_ == nullptr) {
+    CAIRN_RETURN_IF_ERROR(writer_->Commit());
     CAIRN_RETURN_IF_ERROR(partial_.Sync());
-    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<BackupBytesInput> input, OpenBackupFile(PartialPath()));
+    CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupStream(PartialPath(), options_.key));
+    CAIRN_RETURN_IF_ERROR(input->ReadSizeFromHeader());
     CAIRN_ASSIGN_OR_RETURN(reader_, BackupReader::Open(std::move(input), BackupDigest::kRequired));
   }
   std::string bytes;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,6 +26,7 @@ class BackupDirectory {
     std::string prefix;  // File name prefix of this member; no other file is touched.
     std::size_t retention = 1;
     std::uint64_t keep_free_bytes = 0;  // See StagedFile.
+    std::optional<ObjectKey> key = {};
   };
 
   explicit BackupDirectory(Options options)
@@ -36,7 +38,7 @@ class BackupDirectory {
   // The steps of a backup, in order.
   absl::Status Create();
   absl::Status Expect(std::uint64_t bytes) { return partial_.Expect(bytes); }
-  absl::Status Append(std::string_view bytes) { return partial_.Append(bytes); }
+  absl::Status Append(std::string_view bytes) { return writer_->Append(bytes); }
   absl::StatusOr<bool> VerifyNext();  // True when the whole file has been read back.
   // Renames the backup and deletes older ones. A single step, because no step runs after a timeout.
   absl::StatusOr<BackupTarget::Saved> Publish(absl::Time taken);
@@ -56,6 +58,7 @@ class BackupDirectory {
 
   const Options options_;
   StagedFile partial_;
+  std::unique_ptr<ObjectWriter> writer_;  // Into `partial_`.
   std::unique_ptr<BackupReader> reader_;
 };
 

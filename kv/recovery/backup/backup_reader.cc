@@ -6,25 +6,10 @@
 #include <utility>
 
 #include "raft/base/checksum.h"
-#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::recovery {
 namespace {
-
-class FileInput final : public BackupBytesInput {
- public:
-  FileInput(std::string path, std::uint64_t size) : path_(std::move(path)), size_(size) {}
-  [[nodiscard]] const std::string& name() const override { return path_; }
-  [[nodiscard]] std::uint64_t size() const override { return size_; }
-  absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) override {
-    return files::ReadAt(path_, offset, length, out);
-  }
-
- private:
-  const std::string path_;
-  const std::uint64_t size_;
-};
 
 absl::Status TruncatedError(const BackupBytesInput& input, std::uint64_t needed) {
   return Corruption(input.name(), input.size(),
@@ -32,11 +17,6 @@ absl::Status TruncatedError(const BackupBytesInput& input, std::uint64_t needed)
 }
 
 }  // namespace
-
-absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenBackupFile(const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t size, files::Size(path));
-  return std::make_unique<FileInput>(path, size);
-}
 
 absl::StatusOr<std::unique_ptr<BackupReader>> BackupReader::Open(std::unique_ptr<BackupBytesInput> input,
                                                                  BackupDigest digest) {
@@ -124,13 +104,6 @@ absl::Status BackupReader::CheckEnd() {
   CAIRN_RETURN_IF_ERROR(ReadExactly(Sha256::kBytes, bytes));
   if (bytes == digest_.Finish()) return absl::OkStatus();
   return Corruption(input_->name(), end_, "the SHA-256 does not match the contents");
-}
-
-std::string WarningOfBackup(const std::string& path) {
-  auto input = OpenBackupFile(path);
-  if (!input.ok()) return "";
-  const auto backup = BackupReader::Open(*std::move(input), BackupDigest::kOptional);
-  return backup.ok() ? (*backup)->info().warning : "";
 }
 
 }  // namespace cairn::kv::recovery

@@ -9,21 +9,9 @@
 #include <string>
 
 #include "kv/recovery/backup/backup_format.h"
+#include "kv/recovery/backup/backup_input.h"
 
 namespace cairn::kv::recovery {
-
-// Random access to the bytes of a backup or of an etcd file.
-class BackupBytesInput {
- public:
-  virtual ~BackupBytesInput() = default;
-  [[nodiscard]] virtual const std::string& name() const = 0;  // For messages.
-  [[nodiscard]] virtual std::uint64_t size() const = 0;
-  // Reads fewer than `length` bytes only at the end of the input.
-  virtual absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) = 0;
-};
-
-// NotFound if there is no such file.
-absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenBackupFile(const std::string& path);
 
 // Whether the trailing SHA-256 must be present. Block checksums are verified either way.
 enum class BackupDigest : std::uint8_t { kRequired, kOptional };
@@ -61,8 +49,5 @@ class BackupReader {
   std::uint64_t chain_;   // The last checksum: the seed of the next one.
   Sha256 digest_;
 };
-
-// What the backup at `path` may lack, if its header says so; otherwise empty.
-[[nodiscard]] std::string WarningOfBackup(const std::string& path);
 
 }  // namespace cairn::kv::recovery

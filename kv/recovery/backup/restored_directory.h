@@ -79,7 +79,7 @@ absl::Status DiscardUnfinishedRestore(const Settings& settings);
 // whose flags may be equal, and members restored from another file or with another bump.
 //
 // A single member gets a unique ID. Several members are restored independently and share only their inputs,
-// so repeating a restore gives the same ID unless the token changes (docs/adr/0010-backups.md).
+// so repeating a restore gives the same ID unless the token changes (docs/internals/backups.md).
 raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t backup,
                                   std::int64_t revision_bump, raft::Incarnation incarnation);
 

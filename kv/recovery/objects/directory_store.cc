@@ -57,6 +57,12 @@ absl::StatusOr<std::vector<std::string>> FolderEntries(const std::string& path) 
   return names;
 }
 
+// Each page is one timed call.
+struct ObjectPage {
+  std::vector<ObjectInfo> objects;
+  bool more = false;
+};
+
 struct FileListing {
   absl::Status AddFolder(const std::string& folder) {
     CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> entries, FolderEntries(root + folder));
@@ -215,8 +221,15 @@ class DirectoryStore final : public ObjectStore {
     });
   }
 
-  absl::StatusOr<ObjectPage> List(const std::string& prefix, const std::string& after) override {
-    return calls_.Call(ListFiles, FileListing{.root = root_, .prefix = prefix, .after = after});
+  absl::StatusOr<std::vector<ObjectInfo>> ListAll(const std::string& prefix) override {
+    std::vector<ObjectInfo> all;
+    for (bool more = true; more;) {
+      const FileListing rest{.root = root_, .prefix = prefix, .after = all.empty() ? "" : all.back().name};
+      CAIRN_ASSIGN_OR_RETURN(const ObjectPage page, calls_.Call(ListFiles, rest));
+      all.insert(all.end(), page.objects.begin(), page.objects.end());
+      more = page.more;
+    }
+    return all;
   }
 
   absl::StatusOr<std::vector<std::string>> ListFolders(const std::string& folder) override {

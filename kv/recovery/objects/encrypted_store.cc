@@ -62,6 +62,11 @@ absl::StatusOr<ObjectKey> ReadObjectKey(const std::string& path) {
   return key.ok() ? key : Annotate(key.status(), "key file " + path);
 }
 
+absl::StatusOr<std::optional<ObjectKey>> ReadOptionalKey(const std::string& path) {
+  if (path.empty()) return std::nullopt;
+  return ReadObjectKey(path);
+}
+
 namespace {
 
 constexpr std::string_view kEncryptedMagic = "CAIRNXC1";
@@ -129,12 +134,12 @@ class EncryptingWriter final : public ObjectWriter {
 
 class DecryptingReader final : public ObjectReader {
  public:
-  DecryptingReader(std::unique_ptr<ObjectReader> inner, std::string name)
-      : inner_(std::move(inner)), name_(std::move(name)) {}
+  DecryptingReader(std::unique_ptr<ObjectReader> inner, std::string authenticated, std::string name)
+      : inner_(std::move(inner)), authenticated_(std::move(authenticated)), name_(std::move(name)) {}
 
   absl::Status Start(const std::optional<ObjectKey>& key) {
     CAIRN_ASSIGN_OR_RETURN(const std::string_view header, Take(kEncryptedHeaderBytes));
-    encrypted_ = header.starts_with(kEncryptedMagic);
+    encrypted_ = IsEncrypted(header);
     if (!key)
       return encrypted_ ? absl::FailedPreconditionError(name_ + " is encrypted: set --archive-key-file")
                         : absl::OkStatus();
@@ -153,11 +158,12 @@ class DecryptingReader final : public ObjectReader {
     std::string chunk(sealed.size() - kChunkOverhead, '\0');
     unsigned char tag = 0;
     if (crypto_secretstream_xchacha20poly1305_pull(&state_, Writable(chunk), nullptr, &tag, Readable(sealed),
-                                                   sealed.size(), Readable(name_), name_.size()) != 0) {
-      return absl::DataLossError(fmt::format("{} is damaged{}{}: the chunk at byte {} fails authentication",
-                                             name_, chunk.size() < kChunkBytes ? " or truncated" : "",
-                                             offset_ == kEncryptedHeaderBytes ? ", or was renamed" : "",
-                                             offset_));
+                                                   sealed.size(), Readable(authenticated_),
+                                                   authenticated_.size()) != 0) {
+      return absl::DataLossError(fmt::format(
+          "{} is damaged{}{}: the chunk at byte {} fails authentication", name_,
+          chunk.size() < kChunkBytes ? " or truncated" : "",
+          offset_ == kEncryptedHeaderBytes && name_ == authenticated_ ? ", or was renamed" : "", offset_));
     }
     offset_ += sealed.size();
     finished_ = tag == kFinalTag;
@@ -197,6 +203,7 @@ class DecryptingReader final : public ObjectReader {
   }
 
   const std::unique_ptr<ObjectReader> inner_;
+  const std::string authenticated_;
   const std::string name_;
   crypto_secretstream_xchacha20poly1305_state state_ = {};
   std::string buffer_;
@@ -219,19 +226,14 @@ class EncryptedStore final : public ObjectStore {
   absl::StatusOr<std::unique_ptr<ObjectWriter>> Write(const std::string& name,
                                                       std::uint64_t expected_bytes) override {
     CAIRN_RETURN_IF_ERROR(CheckObjectName(name));
-    auto stored = inner_->Write(name, expected_bytes);
-    if (!stored.ok() || !key_) return stored;
-    auto writer = std::make_unique<EncryptingWriter>(*std::move(stored), name);
-    CAIRN_RETURN_IF_ERROR(writer->Start(*key_));
-    return writer;
+    CAIRN_ASSIGN_OR_RETURN(auto stored, inner_->Write(name, expected_bytes));
+    return Encrypting(std::move(stored), name, key_);
   }
 
   absl::StatusOr<std::unique_ptr<ObjectReader>> Read(const std::string& name) override {
     CAIRN_RETURN_IF_ERROR(CheckObjectName(name));
     CAIRN_ASSIGN_OR_RETURN(auto stored, inner_->Read(name));
-    auto reader = std::make_unique<DecryptingReader>(std::move(stored), name);
-    CAIRN_RETURN_IF_ERROR(reader->Start(key_));
-    return reader;
+    return Decrypting(std::move(stored), name, name, key_);
   }
 
   absl::Status Delete(const std::string& name) override {
@@ -244,8 +246,8 @@ class EncryptedStore final : public ObjectStore {
     return inner_->DeleteAll(names);
   }
 
-  absl::StatusOr<ObjectPage> List(const std::string& prefix, const std::string& after) override {
-    return inner_->List(prefix, after);
+  absl::StatusOr<std::vector<ObjectInfo>> ListAll(const std::string& prefix) override {
+    return inner_->ListAll(prefix);
   }
   absl::StatusOr<std::vector<std::string>> ListFolders(const std::string& folder) override {
     return inner_->ListFolders(folder);
@@ -262,6 +264,25 @@ class EncryptedStore final : public ObjectStore {
 };
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<ObjectWriter>> Encrypting(std::unique_ptr<ObjectWriter> inner,
+                                                         const std::string& name,
+                                                         const std::optional<ObjectKey>& key) {
+  if (!key) return inner;
+  auto writer = std::make_unique<EncryptingWriter>(std::move(inner), name);
+  CAIRN_RETURN_IF_ERROR(writer->Start(*key));
+  return writer;
+}
+
+absl::StatusOr<std::unique_ptr<ObjectReader>> Decrypting(std::unique_ptr<ObjectReader> inner,
+                                                         const std::string& name, const std::string& label,
+                                                         const std::optional<ObjectKey>& key) {
+  auto reader = std::make_unique<DecryptingReader>(std::move(inner), name, label);
+  CAIRN_RETURN_IF_ERROR(reader->Start(key));
+  return reader;
+}
+
+bool IsEncrypted(std::string_view first_bytes) { return first_bytes.starts_with(kEncryptedMagic); }
 
 std::unique_ptr<ObjectStore> WithEncryption(std::unique_ptr<ObjectStore> inner,
                                             std::optional<ObjectKey> key) {

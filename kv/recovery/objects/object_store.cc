@@ -1,9 +1,13 @@
 #include "kv/recovery/objects/object_store.h"
 
+#include <absl/strings/cord.h>
+
 #include <utility>
 
 namespace cairn::kv::recovery {
 namespace {
+
+constexpr absl::string_view kColdMark = "cairn/cold-object";
 
 class RangeObjectReader final : public ObjectReader {
  public:
@@ -29,6 +33,15 @@ class RangeObjectReader final : public ObjectReader {
 };
 
 }  // namespace
+
+absl::Status ColdObjectError(std::string_view message) {
+  absl::Status status =
+      absl::PermissionDeniedError(std::string(message) + " (restore the object from cold storage first)");
+  status.SetPayload(kColdMark, absl::Cord());
+  return status;
+}
+
+bool IsColdObject(const absl::Status& status) { return status.GetPayload(kColdMark).has_value(); }
 
 absl::StatusOr<std::unique_ptr<ObjectReader>> ReadInRanges(std::string name, FetchRange fetch) {
   CAIRN_ASSIGN_OR_RETURN(ObjectRange first, fetch(0));

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/base/status.h"
@@ -24,6 +25,18 @@ class ObjectWriter {
   virtual absl::Status Commit() = 0;
 };
 
+// Passes the bytes to a function. Its owner makes them durable.
+class ForwardingWriter final : public ObjectWriter {
+ public:
+  explicit ForwardingWriter(std::function<absl::Status(std::string_view)> append)
+      : append_(std::move(append)) {}
+  absl::Status Append(std::string_view bytes) override { return append_(bytes); }
+  absl::Status Commit() override { return absl::OkStatus(); }
+
+ private:
+  const std::function<absl::Status(std::string_view)> append_;
+};
+
 class ObjectReader {
  public:
   virtual ~ObjectReader() = default;
@@ -31,14 +44,13 @@ class ObjectReader {
   virtual absl::StatusOr<std::string> Next() = 0;
 };
 
+// The error for an object in a storage class such as Glacier, which can be listed and deleted but not read.
+absl::Status ColdObjectError(std::string_view message);
+[[nodiscard]] bool IsColdObject(const absl::Status& status);
+
 struct ObjectInfo {
   std::string name;
   std::uint64_t stored_bytes = 0;  // Includes the overhead of encryption.
-};
-
-struct ObjectPage {
-  std::vector<ObjectInfo> objects;  // In byte order of their names.
-  bool more = false;                // There may be more. If set, `objects` is not empty.
 };
 
 // Named byte strings in a directory or a bucket. A name is a relative path whose parts do not start with a
@@ -54,8 +66,8 @@ class ObjectStore {
   virtual absl::StatusOr<std::unique_ptr<ObjectWriter>> Write(const std::string& name,
                                                               std::uint64_t expected_bytes) = 0;
   virtual absl::StatusOr<std::unique_ptr<ObjectReader>> Read(const std::string& name) = 0;
-  // The first objects, at any depth, whose names start with `prefix` and sort after `after`.
-  virtual absl::StatusOr<ObjectPage> List(const std::string& prefix, const std::string& after) = 0;
+  // The objects, at any depth, whose names start with `prefix`, in byte order of their names.
+  virtual absl::StatusOr<std::vector<ObjectInfo>> ListAll(const std::string& prefix) = 0;
   // The folders directly in `folder`, sorted and without slashes. `folder` is empty or ends with a slash.
   virtual absl::StatusOr<std::vector<std::string>> ListFolders(const std::string& folder) = 0;
   // OK if the object is missing.
@@ -87,15 +99,6 @@ class ObjectStore {
       bytes += piece;
     }
     return absl::DataLossError(name + " is larger than " + std::to_string(max_bytes) + " bytes");
-  }
-
-  absl::StatusOr<std::vector<ObjectInfo>> ListAll(const std::string& prefix, const std::string& after = "") {
-    std::vector<ObjectInfo> all;
-    while (true) {
-      CAIRN_ASSIGN_OR_RETURN(const ObjectPage page, List(prefix, all.empty() ? after : all.back().name));
-      all.insert(all.end(), page.objects.begin(), page.objects.end());
-      if (!page.more) return all;
-    }
   }
 };
 

@@ -2,17 +2,18 @@
 
 #include "kv/config/urls.h"
 #include "kv/recovery/objects/directory_store.h"
-#include "kv/recovery/objects/encrypted_store.h"
 #include "kv/recovery/objects/s3/s3_store.h"
 
 namespace cairn::kv::recovery {
 
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options) {
+  CAIRN_ASSIGN_OR_RETURN(std::optional<ObjectKey> key, ReadOptionalKey(options.key_file));
+  return OpenObjectStore(options, std::move(key));
+}
+
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const ObjectStoreOptions& options,
+                                                             std::optional<ObjectKey> key) {
   CAIRN_ASSIGN_OR_RETURN(const ObjectUrl url, ParseObjectUrl(options.url));
-  std::optional<ObjectKey> key;
-  if (!options.key_file.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(key, ReadObjectKey(options.key_file));
-  }
   return WithEncryption(
       url.bucket.empty() ? MakeDirectoryStore(url.path, options) : s3::MakeStore(url, options.timeout),
       std::move(key));

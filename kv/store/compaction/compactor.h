@@ -21,8 +21,8 @@ namespace compaction {
 class Steps;
 }  // namespace compaction
 
-// Removes the history below the compact revision and keeps the tables in shape, in steps (ADR 39). It gathers
-// the facts, lets plan.h choose, and has steps.h do the work.
+// Removes the history below the compact revision and keeps the tables in shape, in steps
+// (docs/internals/store.md). It gathers the facts, lets plan.h choose, and has steps.h do the work.
 //
 // Load(), Step(), Save() and Close() run on the worker thread, or while there is none. The other methods are
 // thread-safe.

@@ -7,7 +7,8 @@
 #include "kv/model/revision.h"
 #include "kv/store/options.h"
 
-// What the compactor does next, as a function of its inputs (ADR 39). Nothing here touches the store.
+// What the compactor does next, as a function of its inputs (docs/internals/store.md). Nothing here touches
+// the store.
 namespace cairn::kv::compaction {
 
 struct Facts {

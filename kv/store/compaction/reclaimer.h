@@ -16,7 +16,7 @@
 
 namespace cairn::kv {
 
-// Returns the disk space of what one scan has found dead, a table at a time (ADR 39).
+// Returns the disk space of what one scan has found dead, a table at a time (docs/internals/store.md).
 //
 // REQUIRES: the compact revision and the watermark are durable. Otherwise a crash would bring back reads of
 // records that are gone.

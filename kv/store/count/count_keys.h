@@ -13,7 +13,7 @@
 namespace cairn::kv {
 
 // The exact number of keys in `range` at `revision`. Walks only what no cached rank table covers, and caches
-// the result of a long walk (docs/adr/0024-range-counts.md). errors::WouldBlock() when the budget is
+// the result of a long walk (docs/internals/store.md). errors::WouldBlock() when the budget is
 // spent. REQUIRES: `revision` is readable in `view`. In the writer's view it may be the one in progress.
 absl::StatusOr<std::int64_t> CountKeys(const View& view, const KeyRange& range, Revision revision,
                                        KeyBudget& budget);

@@ -13,7 +13,7 @@
 #include "kv/store/key_budget.h"
 #include "kv/store/ordered_kv.h"
 
-// A coarse rank table of the on-disk index, kept in `meta` (docs/adr/0024-range-counts.md). Only the thread
+// A coarse rank table of the on-disk index, kept in `meta` (docs/internals/store.md). Only the thread
 // that runs the write-behind changes it.
 namespace cairn::kv {
 

@@ -83,7 +83,7 @@ class StoreDirectory {
   virtual void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) = 0;
 
   // Whether the current store comes from a peer's snapshot, and the voters have not confirmed its digest
-  // since (docs/adr/0013-state-digest.md). Any thread.
+  // since (docs/internals/integrity.md). Any thread.
   [[nodiscard]] virtual bool is_unconfirmed_copy() const = 0;
   // Durable when OK is returned. Call before a peer's snapshot becomes current.
   virtual absl::Status MarkUnconfirmedCopy() = 0;

@@ -34,7 +34,7 @@ struct VersionInfo {
 // in a hash table for point lookups; each has a list of versions. All nodes are in an arena.
 //
 // One thread inserts while any number read without locks. Entries are never removed; the table is dropped
-// after its write-behind. See docs/internals/key-index.md.
+// after its write-behind. See docs/internals/store.md.
 class KeyTable {
  public:
   // `expected_bytes`, the approximate final size, determines the size of the hash table.

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <memory>
 
-// What RocksDB does on a full disk (ADR 11).
+// What RocksDB does on a full disk (docs/internals/space.md).
 namespace cairn::kv {
 
 // In the error of a merge that does not fit.

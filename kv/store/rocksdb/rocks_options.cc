@@ -133,7 +133,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
 #endif
   if (family == Family::kRevisions) {
     // Keys are written in order, so files do not overlap and descend by trivial moves.
-    result.write_buffer_size = options.memtable_bytes;
+    result.write_buffer_size = options.memtable_bytes * options.flush_permille / 1000;
     // Keeps the first two levels small, because a table with tombstones is merged with them.
     result.level0_file_num_compaction_trigger = 1;
     result.max_bytes_for_level_base = options.memtable_bytes;

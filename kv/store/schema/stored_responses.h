@@ -16,7 +16,7 @@
 
 namespace cairn::kv {
 
-// Persists the cached responses of a SessionTable (ADR 14).
+// Persists the cached responses of a SessionTable (docs/internals/leases.md).
 //
 // The client's next request evicts most responses within milliseconds, so all responses of a batch go into
 // one journal row. When the journal is full or a session is removed, one batch drains it: responses that are

@@ -21,6 +21,7 @@ void CheckStorage(const Reports& all, const Commands& commands, Findings& out);
 void CheckSpace(const Reports& all, const Commands& commands, Findings& out);
 void CheckArchive(const Reports& all, const Commands& commands, Findings& out);
 void CheckTls(const Reports& all, const Commands& commands, Findings& out);
+void CheckSetup(const Reports& all, const Commands& commands, Findings& out);
 void CheckTakeover(const MemberReport& member, const Commands& commands, Findings& out);
 void CheckSharedLimits(const MemberReport& member, const Commands& commands, Findings& out);
 void CheckOverload(const MemberReport& member, const Commands& commands, Findings& out);

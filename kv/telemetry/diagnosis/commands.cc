@@ -21,11 +21,6 @@ bool IsLocalNode(const MemberReport& report) {
          std::ranges::any_of(report.member().peerurls(), on_loopback);
 }
 
-// REQUIRES: IsLocalNode(member).
-std::string LauncherCommandFor(const MemberReport& member, std::string_view verb) {
-  return fmt::format("cairnctl cluster {} {}", verb, member.member().name().back());
-}
-
 std::string ObjectOf(const MemberReport& member, const std::string& prefix) {
   return ShellWord(prefix + (member.details().pod().empty() ? DisplayName(member) : member.details().pod()));
 }
@@ -44,6 +39,8 @@ Commands::Commands(const Reports& all, ConnectionFlags flags)
     : all_(all), flags_(std::move(flags)), local_(!all.empty() && std::ranges::all_of(all, IsLocalNode)) {
   for (const MemberReport& member : all) {
     const auto& details = member.details();
+    if (!details.launcher_directory().empty())
+      launcher_flag_ = " --dir " + ShellWord(details.launcher_directory());
     // Without the pod's name, as under kubeadm, the commands would be guesses.
     if (local_ || details.platform() == cairn::v1::MemberDetails::HOST ||
         (details.platform() == cairn::v1::MemberDetails::KUBERNETES && details.pod().empty()))
@@ -59,9 +56,13 @@ bool Commands::self_managed() const {
 }
 
 std::string Commands::ListProcesses() const {
-  if (local_) return "cairnctl cluster status";
+  if (local_) return "cairnctl cluster status" + launcher_flag_;
   if (under_systemd()) return "systemctl start cairnd";
   return in_kubernetes() ? kubectl_ + " get pods -o wide" : "docker ps --all";
+}
+
+std::string Commands::LauncherCommand(const MemberReport& member, std::string_view verb) const {
+  return fmt::format("cairnctl cluster {} {}{}", verb, member.member().name().back(), launcher_flag_);
 }
 
 std::string Commands::Empty(const MemberReport& member) const {
@@ -98,13 +99,13 @@ std::string Commands::Start(const MemberReport& member) const {
 }
 
 std::string Commands::ServiceStatus(const MemberReport& member) const {
-  if (local_) return LauncherCommandFor(member, "restart");
+  if (local_) return LauncherCommand(member, "restart");
   if (in_kubernetes()) return fmt::format("{} describe {}", kubectl_, ObjectOf(member, "pod/"));
   return under_systemd() ? "systemctl status cairnd" : ListProcesses();
 }
 
 std::string Commands::Log(const MemberReport& member) const {
-  if (local_) return LauncherCommandFor(member, "logs");
+  if (local_) return LauncherCommand(member, "logs");
   if (in_kubernetes()) return fmt::format("{} logs --tail=50 {}", kubectl_, ObjectOf(member, "pod/"));
   return under_systemd() ? "journalctl -u cairnd -n 50"
                          : "docker compose logs --tail=50 -- " + ShellWord(DisplayName(member));
@@ -122,7 +123,7 @@ std::string Commands::RestartWithQuota(std::int64_t bytes) const {
   if (!local_) return fmt::format("echo {} >> /etc/default/cairnd && systemctl restart cairnd", setting);
   std::vector<std::string> restarts;
   for (const MemberReport& member : all_)
-    restarts.push_back(fmt::format("{} {}", setting, LauncherCommandFor(member, "restart")));
+    restarts.push_back(fmt::format("{} {}", setting, LauncherCommand(member, "restart")));
   return JoinText(restarts, " && ");
 }
 

@@ -49,6 +49,8 @@ class Commands {
   [[nodiscard]] bool in_kubernetes() const { return platform_ == cairn::v1::MemberDetails::KUBERNETES; }
 
  private:
+  // REQUIRES: local().
+  [[nodiscard]] std::string LauncherCommand(const MemberReport& member, std::string_view verb) const;
   [[nodiscard]] std::string Empty(const MemberReport& member) const;
 
   const Reports& all_;
@@ -56,6 +58,7 @@ class Commands {
   const bool local_;
   // From the members that reported; the others probably run in the same way.
   cairn::v1::MemberDetails::Platform platform_ = cairn::v1::MemberDetails::HOST;
+  std::string launcher_flag_;  // " --dir DIR", if a member has reported it.
   std::string kubectl_ = "kubectl";
 };
 

@@ -139,16 +139,9 @@ void CheckLinks(const MemberReport& a, const MemberReport& b, const Commands& co
   }
 }
 
-// Compares with an earlier commit index, since reports are not taken at the same moment.
 void CheckLag(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
   if (!member.has_status()) return;
-  std::uint64_t due = 0;
-  std::uint64_t reached = member.status().raftappliedindex();
-  for (const MemberReport& other : all) {
-    due = std::max(due, other.details().earlier_commit());
-    const auto* const link = LinkOf(other, member);
-    if (link != nullptr && link->match() > 0) reached = std::min(reached, link->match());
-  }
+  const auto [reached, due] = LagOf(all, member);
   if (reached >= due) return;
   const std::string name = DisplayName(member);
   out.push_back(

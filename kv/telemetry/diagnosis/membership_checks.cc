@@ -87,13 +87,17 @@ void CheckReplaceable(const Reports& all, const Commands& commands, Findings& ou
                    .command = commands.EndpointStatus()});
   }
   const auto keeps_two = [](const MemberReport& each) { return each.details().declared_size() == 2; };
-  if (std::ranges::any_of(all, keeps_two)) {
-    out.push_back({.check = "two-voters",
-                   .severity = Severity::kNote,
-                   .cause = "Two voters survive no failure, and neither can replace itself",
-                   .evidence = "The declared size is 2, so the quorum needs both.",
-                   .advice = "Declare three voters, and start a third member.",
-                   .command = commands.Ctl("cluster resize 3")});
+  const bool declared = std::ranges::any_of(all, keeps_two);
+  if (declared || (!commands.self_managed() && std::ranges::count_if(all, &MemberReport::voter) == 2)) {
+    out.push_back(
+        {.check = "two-voters",
+         .severity = Severity::kNote,
+         .cause = declared ? "Two voters survive no failure, and neither can replace itself"
+                           : "Two voters survive no failure",
+         .evidence =
+             declared ? "The declared size is 2, so the quorum needs both." : "The quorum needs both.",
+         .advice = declared ? "Declare three voters, and start a third member." : "Add a third member.",
+         .command = declared ? commands.Ctl("cluster resize 3") : "cairnctl member add --help"});
   }
 }
 

@@ -105,6 +105,16 @@ bool HasQuorumWithout(const Reports& all, const MemberReport& member) {
   return 2 * others > std::ranges::count_if(all, &MemberReport::voter);
 }
 
+Lag LagOf(const Reports& all, const MemberReport& member) {
+  Lag lag{.reached = member.status().raftappliedindex()};
+  for (const MemberReport& other : all) {
+    lag.due = std::max(lag.due, other.details().earlier_commit());
+    const auto* const link = LinkOf(other, member);
+    if (link != nullptr && link->match() > 0) lag.reached = std::min(lag.reached, link->match());
+  }
+  return lag;
+}
+
 void FillGaps(const Reports& other, Reports& reports) {
   for (auto& report : reports) {
     const auto* const found = FindReport(other, report.member().id());

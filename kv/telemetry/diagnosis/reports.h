@@ -45,6 +45,14 @@ bool HasLostData(const Reports& all, const MemberReport& member);
 bool IsUsable(const Reports& all, const MemberReport& member);
 bool HasQuorumWithout(const Reports& all, const MemberReport& member);
 
+// The last entry that the member has stored and applied, and one that it should have. That is an earlier
+// commit index, since reports are not taken at the same moment.
+struct Lag {
+  std::uint64_t reached = 0;
+  std::uint64_t due = 0;
+};
+Lag LagOf(const Reports& all, const MemberReport& member);
+
 // Takes from `other` the parts that `reports` lacks. Adds no members.
 void FillGaps(const Reports& other, Reports& reports);
 

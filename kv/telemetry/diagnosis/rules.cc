@@ -8,6 +8,7 @@
 
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/diagnosis/history.h"
+#include "kv/telemetry/diagnosis/tolerance.h"
 #include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
@@ -143,6 +144,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     CheckStorage(all, commands, findings);
     CheckArchive(all, commands, findings);
     CheckTls(all, commands, findings);
+    CheckSetup(all, commands, findings);
     for (const MemberReport& member : all) CheckWatchers(member, findings);
     for (const MemberReport& member : all) CheckOverload(member, commands, findings);
     for (const MemberReport& member : all) CheckSharedLimits(member, commands, findings);
@@ -153,12 +155,9 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
     for (const MemberReport& member : all) CheckRenewals(member, findings);
   }
   CheckEndpoints(all, client, commands, findings);
-  for (Finding& finding : findings) {
-    if (commands.local() && finding.command.find("cairnctl cluster ") != std::string::npos)
-      finding.advice += " After `./dev up`, use `./dev` in place of `cairnctl cluster`.";
-  }
   SetFindings(findings, cluster);
   *cluster.mutable_load() = ClusterLoad(all);
+  cluster.set_failure_tolerance(FailureTolerance(all));
 }
 
 bool IsHealthy(const cairn::v1::DiagnoseResponse& cluster) {

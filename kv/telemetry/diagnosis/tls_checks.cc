@@ -23,7 +23,9 @@ void CheckCertificates(const MemberReport& member, const Commands& commands, Fin
     out.back().members = {name};
   };
   for (const auto& certificate : member.details().certificates()) {
-    if (certificate.seconds_left() < kExpiryWarningDays * kDaySeconds) report(certificate);
+    const std::int64_t warning = certificate.warning_seconds();
+    if (certificate.seconds_left() < (warning > 0 ? warning : kExpiryWarningDays * kDaySeconds))
+      report(certificate);
   }
   if (!member.has_details() && HasExpiredCertificate(member)) report(member.presented_certificate());
   if (member.details().failing_tls_reloads().empty()) return;
@@ -33,7 +35,8 @@ void CheckCertificates(const MemberReport& member, const Commands& commands, Fin
                  .summary = "Members cannot reload their TLS files",
                  .evidence = fmt::format("The previous {} credentials are still in use.",
                                          JoinText(member.details().failing_tls_reloads(), " and ")),
-                 .advice = "Correct the files before its next restart. Its log names the error.",
+                 .advice = "Correct the files before its next restart, or wait until a new certificate is "
+                           "valid. Its log names the error.",
                  .command = commands.Log(member)});
 }
 

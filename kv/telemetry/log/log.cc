@@ -1,7 +1,9 @@
 #include "kv/telemetry/log/log.h"
 
 #include <absl/strings/str_replace.h>
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <poll.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/basic_file_sink.h>
@@ -15,6 +17,8 @@
 
 #include <array>
 #include <atomic>
+#include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <mutex>
@@ -22,7 +26,9 @@
 #include <vector>
 
 #include "kv/model/text.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
 namespace {
@@ -71,12 +77,42 @@ class JournalSink final : public spdlog::sinks::base_sink<std::mutex> {
   void flush_() override {}
 };
 
+// Without a journal, libsystemd drops lines silently.
+bool GoesToJournal(const std::string& output) {
+  return output == kJournalOutput && ::access("/run/systemd/journal/socket", W_OK) == 0;
+}
+
+// These two return 0 or an errno.
+int SendToJournal(std::string_view& lines) {
+  while (!lines.empty()) {
+    const std::size_t length = lines.find('\n');
+    const int result = sd_journal_send("MESSAGE=%.*s", static_cast<int>(length), lines.data(), "PRIORITY=%d",
+                                       LOG_INFO, nullptr);
+    if (result < 0) return -result;
+    lines.remove_prefix(length + 1);
+  }
+  return 0;
+}
+
+int WriteToDescriptor(int descriptor, std::string_view& lines) {
+  constexpr int kPipeTimeoutMs = 1000;
+  while (!lines.empty()) {
+    const ssize_t count = ::write(descriptor, lines.data(), lines.size());
+    const int error = errno;
+    pollfd writable{.fd = descriptor, .events = POLLOUT, .revents = 0};
+    if (count >= 0) {
+      lines.remove_prefix(static_cast<std::size_t>(count));
+    } else if (error != EINTR && (error != EAGAIN || ::poll(&writable, 1, kPipeTimeoutMs) <= 0)) {
+      return error;
+    }
+  }
+  return 0;
+}
+
 // Throws spdlog_ex.
 spdlog::sink_ptr OpenSink(const std::string& output, const LogSettings& settings) {
   namespace sinks = spdlog::sinks;
-  // Without a journal, libsystemd drops lines silently.
-  if (output == kJournalOutput && ::access("/run/systemd/journal/socket", W_OK) == 0)
-    return std::make_shared<JournalSink>();
+  if (GoesToJournal(output)) return std::make_shared<JournalSink>();
   if (output == "stderr" || output == kJournalOutput) return std::make_shared<sinks::stderr_sink_mt>();
   if (output == "stdout") return std::make_shared<sinks::stdout_sink_mt>();
   std::error_code error;
@@ -92,6 +128,24 @@ const std::shared_ptr<spdlog::sinks::dist_sink_mt>& AllOutputs() {
 }
 
 }  // namespace
+
+absl::Status WriteLines(const std::string& output, std::string_view& lines) {
+  int error = 0;
+  if (GoesToJournal(output)) {
+    error = SendToJournal(lines);
+  } else if (output == "stdout" || output == "stderr" || output == kJournalOutput) {
+    // The stream's lock keeps the log's own lines out of the middle of these.
+    std::FILE* const stream = output == "stdout" ? stdout : stderr;
+    ::flockfile(stream);
+    error = WriteToDescriptor(::fileno(stream), lines);
+    ::funlockfile(stream);
+  } else {
+    const UniqueFd file(::open(output.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600));
+    error = file.valid() ? WriteToDescriptor(file.get(), lines) : errno;
+  }
+  if (error == 0) return absl::OkStatus();
+  return absl::UnavailableError(fmt::format("cannot write {}: {}", output, ErrnoText(error)));
+}
 
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields) {
   std::string line = EscapeUnprintable(message);

@@ -33,6 +33,10 @@ void LogInfo(std::string_view message, std::initializer_list<LogField> fields = 
 void LogWarning(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogError(std::string_view message, std::initializer_list<LogField> fields = {});
 
+// Writes whole lines to an output that is named as in LogSettings, and removes what it has written from
+// `lines`. A file is private, and is opened for each call, so that renaming rotates it. Blocks; thread-safe.
+absl::Status WriteLines(const std::string& output, std::string_view& lines);
+
 // Format a line without its time and level. Pure; exposed for tests.
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields);
 std::string FieldsAsJson(std::string_view message, std::initializer_list<LogField> fields);

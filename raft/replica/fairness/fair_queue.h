@@ -12,7 +12,7 @@
 
 namespace cairn::raft {
 
-// Orders the items of a FairQueue by start-time fair queueing (ADR 32):
+// Orders the items of a FairQueue by start-time fair queueing (docs/internals/api.md):
 //   - Users get equal shares of cost, and so do the connections of one user. A flow's items keep their order.
 //   - A flow that has used less than its share goes first.
 //   - The oldest item goes regardless of shares once it has waited kMaxSlowdown times as long as it would in

@@ -20,8 +20,9 @@
 
 namespace cairn::raft {
 
-// The proposals of all members that wait for the leader's log. Urgent ones precede ordinary ones (ADR 16),
-// and flows share each priority (ADR 32). Not thread-safe; owned by Admission.
+// The proposals of all members that wait for the leader's log. Urgent ones precede ordinary ones
+// (docs/internals/api.md), and flows share each priority (docs/internals/api.md). Not thread-safe; owned by
+// Admission.
 class LeaderQueue {
  public:
   struct Rejection {

@@ -12,9 +12,10 @@ class TurnRunner {
   ~TurnRunner() = default;
 };
 
-// Runs replica turns on the current thread, because a wake-up costs more than most turns (ADR 15). While it
-// exists, this thread's additions to an inbox schedule a turn for TakeTurn() instead of waking the replica
-// thread. If that is delayed, the replica thread does the work at its next tick.
+// Runs replica turns on the current thread, because a wake-up costs more than most turns
+// (docs/internals/raft.md). While it exists, this thread's additions to an inbox schedule a turn for
+// TakeTurn() instead of waking the replica thread. If that is delayed, the replica thread does the work at
+// its next tick.
 //
 // At most one per thread, on the stack. A scheduled TurnRunner must outlive it.
 class InlineExecutor {

@@ -69,7 +69,7 @@ class Side:
 
     def ttl_tolerance(self, lease):
         """How far what is left of it may be off because of how long calls took. At cairn a lease does not run while its server stands
-        still (docs/adr/0008-leases.md), as it may for seconds on a busy machine."""
+        still (docs/internals/leases.md), as it may for seconds on a busy machine."""
         _, seconds = self._expiries.get(lease, (0, 0))
         return seconds + self.call_seconds + self._stuck_seconds - self._stuck_before.get(lease, self._stuck_seconds)
 

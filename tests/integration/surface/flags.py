@@ -1,10 +1,12 @@
-"""Facts about flags and commands, from the pages in docs/reference, which reference_test.py keeps equal to --help.
+"""Facts about flags and commands, from --help. For cairnd that is its page, which reference_test.py keeps equal to it.
 
 A default is what --help says, which for some flags is a phrase.
 """
 
 import pathlib
 import re
+
+from programs import run
 
 
 def page_of(root: pathlib.Path, name: str) -> str:
@@ -23,14 +25,17 @@ def of_cairnd(page: str) -> set[str]:
     return facts | {f"cairnd-flag {flag}" for flag in re.findall(r"--[\w.-]+", page.partition("accepted and ignored:")[2])}
 
 
-def of_cairnctl(page: str) -> set[str]:
+def of_cairnctl(cairnctl: str) -> set[str]:
     def options(text: str) -> list[str]:
         listed = re.findall(r'^ +(?:(-\w), )?(--[\w-]+)=("[^"]*"|\S+)', text.partition("OPTIONS:\n")[2], re.MULTILINE)
         return [f"{flag}={default}" for _, flag, default in listed] + [f"{short} is {flag}" for short, flag, _ in listed if short]
 
-    head, *sections = page.split("\n### ")
-    facts = {f"cairnctl-flag {option}" for option in options(head)}
-    for section in sections:
-        command = section.partition("\n")[0]
+    def help_of(command: str) -> str:
+        return str(run(cairnctl, *command.split(), "--help", env={}))
+
+    top = help_of("")
+    facts = {f"cairnctl-flag {option}" for option in options(top)}
+    for command in re.findall(r"^\t(.+?)  ", top.partition("\nCOMMANDS:\n")[2].partition("\nOPTIONS:\n")[0], re.MULTILINE):
+        section = help_of(command).partition("\nGLOBAL OPTIONS:")[0]
         facts |= {f"cairnctl-command {command}", *(f"cairnctl-flag {command} {option}" for option in options(section))}
     return facts

@@ -63,9 +63,9 @@ def header_facts(root: pathlib.Path) -> set[str]:
     """Follows the install() rules itself, since `cmake --install` needs a build of the release."""
     rules = (root / "cmake/CairnInstall.cmake").read_text(encoding="utf-8")
     installed = []
-    for form, sources, target, rest in re.findall(r"^install\((FILES|DIRECTORY) (.+) DESTINATION \$\{headers\}(\S*)(.*)\)$",
+    for form, sources, target, rest in re.findall(r"^install\((FILES|DIRECTORY) (.+) DESTINATION \$\{headers\}(\S*)([^)]*)\)$",
                                                   rules, re.MULTILINE):
-        patterns, excluded = re.findall(r'PATTERN "(\S+)"', rest), set(re.findall(r"PATTERN (\w+) EXCLUDE", rest))
+        patterns, excluded = re.findall(r'PATTERN "(\S+)"', rest), set(re.findall(r"PATTERN ([\w.]+) EXCLUDE", rest))
         for source in (root / each for each in sources.split()):
             if form == "FILES":
                 names = [source.name] if source.exists() else []

@@ -5,7 +5,7 @@ add_subdirectory(port/http)
 add_subdirectory(port/http2)
 
 cairn_test(kv_api_test
-  SOURCES admin/http_test.cc
+  SOURCES access/audit_log_test.cc admin/http_test.cc
           fake_group.cc fake_hub.cc fake_store.cc shutdown_test.cc
           gateway/gateway_json_stream_test.cc gateway/gateway_json_test.cc gateway/gateway_limits_test.cc
           gateway/gateway_stream_test.cc gateway/gateway_test.cc

@@ -7,6 +7,7 @@
 #include <grpcpp/server_builder.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 
 #include "kv/client/client.h"
@@ -36,11 +37,13 @@ class ClientTls : public ::testing::Test {
   std::string Write(const std::string& name, const std::string& text) const {
     std::string path = directory_.path() + "/" + name;
     std::ofstream(path) << text;
+    // Files that are written within one tick of the kernel's clock would have the same time.
+    std::filesystem::last_write_time(path, std::filesystem::file_time_type::clock::now());
     return path;
   }
 
   // Whether a call reaches a server on 127.0.0.1 that requires client certificates and has one for `host`.
-  bool Reaches(const std::string& host) const {
+  bool Reaches(const std::string& host, const TlsCredentials& loaded = nullptr) const {
     const tls::KeyPair pair = tls::IssueCertificate({.common_name = "server", .hosts = {host}}, &ca_).value();
     grpc::SslServerCredentialsOptions wanted(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
     wanted.pem_root_certs = ca_.certificate;
@@ -52,8 +55,9 @@ class ClientTls : public ::testing::Test {
         .RegisterService(&service);
     const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
 
-    const Endpoint endpoint =
-        ParseEndpoint("127.0.0.1:" + std::to_string(port), LoadTls(options_).value()).value();
+    const Endpoint endpoint = ParseEndpoint("127.0.0.1:" + std::to_string(port),
+                                            loaded != nullptr ? loaded : LoadTls(options_).value())
+                                  .value();
     const auto stub = pb::KV::NewStub(MakeChannel(endpoint, {.dial_timeout = std::chrono::minutes(1)}));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + std::chrono::minutes(1));
@@ -74,6 +78,31 @@ TEST_F(ClientTls, PresentsItsCertificate) {
   EXPECT_TRUE(Reaches("127.0.0.1"));
   options_.cert_file = options_.key_file = "";
   EXPECT_FALSE(Reaches("127.0.0.1"));
+}
+
+TEST_F(ClientTls, ANewConnectionPresentsTheLastCompletePairOfFiles) {
+  const tls::KeyPair other_ca = NewAuthority();
+  const tls::KeyPair stranger =
+      tls::IssueCertificate({.common_name = "root", .use = Use::kClient}, &other_ca).value();
+  Write("client.crt", stranger.certificate);
+  Write("client.key", stranger.key);
+  const TlsCredentials loaded = LoadTls(options_).value();
+  EXPECT_FALSE(Reaches("127.0.0.1", loaded));
+  Write("client.crt", client_.certificate);
+  Write("client.key", client_.key);
+  EXPECT_TRUE(Reaches("127.0.0.1", loaded));
+  Write("client.crt", stranger.certificate);
+  EXPECT_TRUE(Reaches("127.0.0.1", loaded));
+  Write("client.key", stranger.key);
+  EXPECT_FALSE(Reaches("127.0.0.1", loaded));
+}
+
+TEST_F(ClientTls, ANewConnectionTrustsTheCurrentAuthorities) {
+  const TlsCredentials loaded = LoadTls(options_).value();
+  Write("ca.crt", NewAuthority().certificate);
+  EXPECT_FALSE(Reaches("127.0.0.1", loaded));
+  Write("ca.crt", ca_.certificate);
+  EXPECT_TRUE(Reaches("127.0.0.1", loaded));
 }
 
 TEST_F(ClientTls, VerifiesHostAndAuthorityUnlessToldNotTo) {

@@ -198,7 +198,7 @@ TEST(Settings, ReadsArchiveFlags) {
       Make({"--archive=s3://b/p", "--archive-retention=2h", "--archive-key-file=k", "--backup-interval=5m"});
   ASSERT_TRUE(settings.ok());
   EXPECT_FALSE(settings->backup.has_value());
-  EXPECT_EQ(settings->archive->key_file, "k");
+  EXPECT_EQ(settings->archive_key_file, "k");
   EXPECT_EQ(settings->archive->retention, std::chrono::hours(2));
   EXPECT_EQ(settings->archive->base_interval, std::chrono::minutes(5));
   EXPECT_THAT(SettingsError({"--archive-key-file=k"}), HasSubstr("needs --archive"));

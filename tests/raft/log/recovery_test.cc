@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/base/rng.h"
 #include "raft/base/status.h"
 #include "raft/log/format.h"
 #include "raft/log/segmented_log.h"
@@ -213,6 +214,32 @@ TEST(LogDamage, FramesAfterASyncMarkerAreCorruption) {
               absl::OkStatus());
     disk.Put(name, std::string(disk.Contents(name)).replace(begin, bytes, marked, begin, bytes));
 
+    for (const absl::Status& status : {Recover(disk).status(), CheckOpenSegment(disk, name)}) {
+      EXPECT_TRUE(IsCorruption(status)) << status;
+      EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset " + std::to_string(begin)));
+    }
+  }
+}
+
+// The last segment is scanned in pieces, which the small segments of the other tests do not exceed.
+TEST(LogDamage, ALargeSegmentIsReadWholeAndAGapInItIsCorruption) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    SCOPED_TRACE(seed);
+    Rng rng(seed);
+    SimDisk disk;
+    LogOptions options = kSmall;
+    options.segment_bytes = 2 << 20;
+    const SegmentedLog::Opened opened = SegmentedLog::Open(disk, options).value();
+    std::vector<std::uint64_t> begins;
+    for (std::uint64_t index = 1; index <= 5; ++index) {
+      begins.push_back(Recover(disk).value().end);
+      ASSERT_EQ(Write(*opened.log, MakeEntry(index, 1, rng.Between(1, 400'000))), absl::OkStatus());
+      ASSERT_EQ(Recover(disk).value().contents.entries.size(), index);
+    }
+    const std::string name = SegmentName(Generation{1});
+    const std::uint64_t begin = begins[rng.Below(4)];
+    const std::uint64_t bytes = begins.back() - begin;
+    disk.Put(name, std::string(disk.Contents(name)).replace(begin, bytes, bytes, '\0'));
     for (const absl::Status& status : {Recover(disk).status(), CheckOpenSegment(disk, name)}) {
       EXPECT_TRUE(IsCorruption(status)) << status;
       EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset " + std::to_string(begin)));

@@ -31,9 +31,8 @@ class OutgoingSnapshotsTest : public ::testing::Test {
   }
 
   RecordingPeers peers_;
-  ReplicaMetrics metrics_;
   LogRetention log_{OneReplica::SmallOptions(), OneReplica::Fresh({NodeId{1}, kTo, NodeId{3}})};
-  OutgoingSnapshots sender_{peers_, log_, metrics_, 10};
+  OutgoingSnapshots sender_{peers_, log_, 10};
 };
 
 TEST_F(OutgoingSnapshotsTest, StoppingCancelsOnceAndWaitsForTheResponse) {

@@ -27,13 +27,13 @@ struct CertFlags {
 };
 
 // Standard output lists only the files, so `note` goes to standard error.
-absl::Status PrintCertificates(CommandContext& context, const CertFlags& flags,
+absl::Status PrintCertificates(CommandContext& context, const std::string& directory,
                                const kv::tls::WrittenPaths& written, std::string_view note,
                                std::string_view if_none = "has all certificates already") {
   if (absl::IsInvalidArgument(written.status()))
     return BadArguments(std::string(MessageOf(written.status())));
   CAIRN_RETURN_IF_ERROR(written.status());
-  if (written->empty()) return context.Write(fmt::format("{} {}\n", flags.directory, if_none));
+  if (written->empty()) return context.Write(fmt::format("{} {}\n", directory, if_none));
   std::string text;
   for (const std::string& path : *written) text += fmt::format("Wrote {}\n", path);
   absl::Status shown = context.Out(text);
@@ -50,7 +50,7 @@ constexpr Usage kCertInitUsage = {
         "identifies the user root, who may do everything; give applications certificates from `cert issue`.\n"
         "A host's certificate serves its client and peer ports, and is valid for localhost too.\n"
         "Nothing is overwritten: a CA that is in the directory signs what is missing.\n"
-        "Members do not need ca.key.",
+        "ca.crl is the empty list for `cert revoke`. Members do not need ca.key.",
     .examples =
         "cairnctl cert init --hosts n1.example,n2.example,n3.example\n"
         "cairnctl cert init --hosts n4.example --days 90   one more member, signed by the same CA",
@@ -81,7 +81,7 @@ absl::Status RunCertInit(CommandContext& context, const Arguments& arguments, co
     return BadArguments("cert init needs --hosts, separated by commas, and takes no arguments");
   const kv::tls::WrittenPaths written =
       kv::tls::WriteClusterCertificates(flags.cert.directory, absl::StrSplit(flags.hosts, ','), days);
-  return PrintCertificates(context, flags.cert, written, written.ok() ? NoteOnRoot(*written) : "");
+  return PrintCertificates(context, flags.cert.directory, written, written.ok() ? NoteOnRoot(*written) : "");
 }
 
 constexpr Usage kCertIssueUsage = {
@@ -118,7 +118,7 @@ absl::Status RunCertIssue(CommandContext& context, const Arguments& arguments, c
   if (arguments.size() != 1) return BadArguments("cert issue needs one argument, the name of a user");
   std::vector<std::string> hosts;
   if (!flags.hosts.empty()) hosts = absl::StrSplit(flags.hosts, ',');
-  return PrintCertificates(context, flags.cert,
+  return PrintCertificates(context, flags.cert.directory,
                            kv::tls::WriteUserCertificate(flags.cert.directory, arguments[0], hosts, days),
                            NoteOnUser(arguments[0]));
 }
@@ -132,8 +132,8 @@ constexpr Usage kCertRenewUsage = {
         "a\n"
         "name it renews all that the CA in the directory has issued. The name ca renews the CA itself, for "
         "at\n"
-        "least ten years; what it has issued stays valid. A member or client certificate keeps its serial\n"
-        "number, so a revoked one stays revoked.",
+        "least ten years; what it has issued stays valid. A certificate that ca.crl lists is not renewed.\n"
+        "The others keep their serial numbers, so one that another list revokes stays revoked.",
     .examples =
         "cairnctl cert renew\n"
         "cairnctl cert renew web n1.example --days 90",
@@ -142,13 +142,40 @@ constexpr Usage kCertRenewUsage = {
 absl::Status RunCertRenew(CommandContext& context, const Arguments& arguments, const CertFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const int days, flags.Days());
   return PrintCertificates(
-      context, flags, kv::tls::RenewCertificates(flags.directory, arguments, days),
+      context, flags.directory, kv::tls::RenewCertificates(flags.directory, arguments, days),
       "Copy these over the old files; the keys are unchanged. Members load them without a restart.\n",
       "has no certificate that its CA issued");
 }
 
+constexpr Usage kCertRevokeUsage = {
+    .path = "cert revoke",
+    .arguments = "<name>...",
+    .summary = "Adds certificates to the CA's revocation list",
+    .details =
+        "Adds each NAME.crt to ca.crl in the directory. A member rejects the certificate, and closes its\n"
+        "connections, once the list is at its --client-crl-file and --peer-crl-file. For a new pair with "
+        "the\n"
+        "same name, remove NAME.crt and NAME.key afterwards, and issue it again.",
+    .examples = "cairnctl cert revoke web",
+};
+
+struct CertRevokeFlags {
+  std::string directory = CertFlags().directory;
+
+  void AddTo(FlagSet& flags) { flags.Add("dir", &directory, "the directory of the CA and the certificates"); }
+};
+
+absl::Status RunCertRevoke(CommandContext& context, const Arguments& arguments,
+                           const CertRevokeFlags& flags) {
+  if (arguments.empty()) return BadArguments("cert revoke needs the name of a certificate");
+  return PrintCertificates(
+      context, flags.directory, kv::tls::RevokeCertificates(flags.directory, arguments),
+      "Copy it to --client-crl-file and --peer-crl-file of every member; until then nothing is revoked.\n");
+}
+
 }  // namespace
 
+constexpr CliCommand kCertRevokeCommand = {kCertRevokeUsage, WithFlags<CertRevokeFlags, RunCertRevoke>};
 constexpr CliCommand kCertInitCommand = {kCertInitUsage, WithFlags<CertInitFlags, RunCertInit>};
 constexpr CliCommand kCertIssueCommand = {kCertIssueUsage, WithFlags<CertIssueFlags, RunCertIssue>};
 constexpr CliCommand kCertRenewCommand = {kCertRenewUsage, WithFlags<CertFlags, RunCertRenew>};

@@ -103,8 +103,14 @@ constexpr Usage kRoleGrantPermissionUsage = {
     .path = "role grant-permission",
     .arguments = "<role name> <read|write|readwrite> <key> [endkey]",
     .summary = "Grants a role access to a key or a range",
-    .details = "Granting the same range again replaces its permission type.",
-    .examples = "cairnctl role grant-permission reader read app/ --prefix",
+    .details =
+        "Granting the same range again replaces its permission type.\n"
+        "Two keys stand for rights. cairn:right:backup allows `snapshot save`. cairn:right:on-call allows "
+        "check,\n"
+        "top, slow-requests, defrag, move-leader and alarm disarm. A range that covers them gives no right.",
+    .examples =
+        "cairnctl role grant-permission reader read app/ --prefix\n"
+        "cairnctl role grant-permission on-call read cairn:right:on-call",
 };
 
 absl::Status RunRoleGrantPermission(CommandContext& context, const Arguments& arguments,

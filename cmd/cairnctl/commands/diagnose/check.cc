@@ -73,6 +73,7 @@ class MemberComparison {
     bool all = true;
     for (std::size_t i = 0; i < responses.size(); ++i) {
       if (!responses[i].has_header()) continue;
+      states_[i].digest_only = responses[i].blinded();
       states_[i].finding = responses[i].finding();
       states_[i].unconfirmed_copy = responses[i].unconfirmed_copy();
       if (responses[i].known()) {
@@ -86,6 +87,7 @@ class MemberComparison {
 
   void CollectHashes() {
     if (revision_ == std::numeric_limits<std::int64_t>::max()) return;  // No member responded.
+    if (std::ranges::any_of(states_, &MemberState::digest_only)) return;
     std::vector<absl::StatusOr<pb::HashKVResponse>> responses(states_.size());
     ForEachEndpoint(
         client_, [&](std::size_t i) { responses[i] = client_.maintenance().HashKv(i, revision_, options_); });
@@ -95,8 +97,8 @@ class MemberComparison {
     }
     for (std::size_t i = 0; i < responses.size(); ++i) {
       const std::string_view failure = MessageOf(responses[i].status());
-      states_[i].learner = IsError(responses[i].status(), kv::client::ServerError::kLearner);
-      if (!states_[i].learner && states_[i].failure.empty()) states_[i].failure = failure;
+      states_[i].digest_only = IsError(responses[i].status(), kv::client::ServerError::kLearner);
+      if (!states_[i].digest_only && states_[i].failure.empty()) states_[i].failure = failure;
       // A member that has not applied the last compaction hashes the same history differently.
       if (responses[i].ok() && responses[i]->compact_revision() == compacted)
         states_[i].hash = responses[i]->hash();

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,9 +15,11 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/diagnose/collect_reports.h"
 #include "cmd/cairnctl/output/space_report.h"
+#include "kv/config/urls.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
+#include "kv/telemetry/diagnosis/tolerance.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
@@ -30,13 +33,51 @@ std::string RaftRoleOf(const v1::MemberReport& report) {
   return report.voter() ? "follower" : "learner";
 }
 
+// The answer to --without.
+struct StopVerdict {
+  std::string members;
+  std::vector<std::string> obstacles;
+};
+
+absl::StatusOr<StopVerdict> JudgeStop(const kv::diagnosis::Reports& all, const std::string& list) {
+  const std::vector<std::string> names = kv::SplitAtCommas(list);
+  if (names.empty()) return BadArguments("--without needs the name of a member");
+  if (all.empty()) return StopVerdict{.members = list, .obstacles = {"No member reported its state."}};
+  std::vector<const v1::MemberReport*> members;
+  std::vector<std::string> known;
+  for (const std::string& name : names) {
+    known.clear();
+    const std::size_t before = members.size();
+    for (const v1::MemberReport& each : all) {
+      known.push_back(kv::diagnosis::DisplayName(each));
+      if (name == known.back() || name == fmt::format("{:x}", each.member().id())) members.push_back(&each);
+    }
+    if (members.size() > before) continue;
+    return absl::NotFoundError(kv::EscapeUnprintable(
+        fmt::format("the cluster has no member {}; its members are {}", name, JoinText(known, ", "))));
+  }
+  return StopVerdict{.members = JoinText(names, " and "),
+                     .obstacles = kv::diagnosis::ObstaclesToStopping(all, members)};
+}
+
+std::string VerdictText(const StopVerdict& stop) {
+  return kv::EscapeUnprintable(
+      stop.obstacles.empty()
+          ? fmt::format("You can stop {}: the others keep a quorum and can elect a leader.", stop.members)
+          : fmt::format("Do not stop {}. {}", stop.members, JoinText(stop.obstacles, " ")));
+}
+
 // Format the report of `cairnctl doctor`.
-std::string DoctorText(const v1::DiagnoseResponse& cluster) {
+std::string DoctorText(const v1::DiagnoseResponse& cluster, const std::optional<StopVerdict>& stop) {
   std::string text;
   for (const auto& report : cluster.members()) {
     text += fmt::format("{:>16x}  {:<11}  {}  {}\n", report.member().id(), RaftRoleOf(report),
                         kv::EscapeUnprintable(report.member().name()),
                         kv::EscapeUnprintable(kv::diagnosis::ReleaseOf(report)));
+  }
+  if (!cluster.members().empty()) {
+    text += fmt::format("\nFailure tolerance: {} of {} voters may fail.\n", cluster.failure_tolerance(),
+                        std::ranges::count_if(cluster.members(), &v1::MemberReport::voter));
   }
   std::string dead;
   for (const auto& report : cluster.members())
@@ -50,12 +91,13 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster) {
                         finding.cause(), finding.evidence(), finding.advice(),
                         absl::StrReplaceAll(finding.command(), {{"\n", "\n            "}}));
   }
+  if (stop) return fmt::format("{}\n{}\n", text, VerdictText(*stop));
   if (kv::diagnosis::IsHealthy(cluster)) text += "\nNo problems found.\n";
   return text;
 }
 
 // Findings are not merged, because programs expect one for each member.
-std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
+std::string DoctorJson(const v1::DiagnoseResponse& cluster, const std::optional<StopVerdict>& stop) {
   using Json = nlohmann::ordered_json;
   Json json = {{"healthy", kv::diagnosis::IsHealthy(cluster)},
                {"members", Json::array()},
@@ -78,6 +120,8 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
          {"advice", finding.advice()},
          {"command", finding.command()}});
   }
+  json["failure_tolerance"] = cluster.failure_tolerance();
+  if (stop) json["without"] = {{"safe", stop->obstacles.empty()}, {"verdict", VerdictText(*stop)}};
   std::uint32_t cluster_version = 0;
   for (const auto& report : cluster.members())
     cluster_version = std::max(cluster_version, report.version().cluster_version());
@@ -92,13 +136,17 @@ constexpr Usage kDoctorUsage = {
     .summary = "Finds problems in the cluster and says what to do",
     .details =
         "Checks quorum, peer links, lost data, disks, lag, elections, alarms, backups, certificates, "
-        "versions,\n"
-        "load, watchers and TLS on all members. One endpoint is enough. Changes nothing, and ends within 10 "
-        "s\n"
-        "whatever the timeout flags.\n"
-        "Exit code 0: no problem. 7: at least one. 1: the cluster could not be examined.",
+        "clocks,\n"
+        "versions, load, watchers, TLS, authentication and the audit log on all members, and says how many\n"
+        "more may fail. One endpoint is enough. Changes nothing, and ends within 10 s whatever the "
+        "timeouts.\n"
+        "Exit code 0: no problem. 7: at least one. 1: the cluster could not be examined.\n"
+        "With --without, 0 means that the other members keep a quorum and can elect a leader, counting "
+        "their\n"
+        "links, lag and disks, and 7 that they do not. The findings then do not affect the exit code.",
     .examples =
         "cairnctl doctor\n"
+        "cairnctl doctor --without n2 && systemctl restart cairnd   on the host of n2\n"
         "cairnctl doctor -w json",
 };
 
@@ -117,11 +165,14 @@ std::map<std::string, std::string> ConnectionSettings(const FlagSet& flags) {
   return settings;
 }
 
-// `doctor` has no flags of its own, but notes what the environment gave the global ones.
 struct DoctorFlags {
-  std::map<std::string, std::string> from_environment;  // Captured before the command line is parsed.
+  std::map<std::string, std::string> from_environment;  // The global flags before the command line is parsed.
+  std::string without;
 
-  void AddTo(FlagSet& flags) { from_environment = ConnectionSettings(flags); }
+  void AddTo(FlagSet& flags) {
+    from_environment = ConnectionSettings(flags);
+    flags.Add("without", &without, "say whether these members can stop: names or IDs, separated by commas");
+  }
 };
 
 // Suggested commands need these flags, or they would fail or act on another cluster.
@@ -150,8 +201,15 @@ absl::Status RunDoctor(CommandContext& context, const Arguments& arguments, cons
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   CAIRN_ASSIGN_OR_RETURN(const v1::DiagnoseResponse cluster,
                          CollectReports(context, CommandLineFlags(context, flags), AwaitStreams::kYes));
-  CAIRN_RETURN_IF_ERROR(context.Write(format == "json" ? DoctorJson(cluster) : DoctorText(cluster)));
-  return kv::diagnosis::IsHealthy(cluster) ? absl::OkStatus() : ExitWith(kProblemsFound);
+  std::optional<StopVerdict> stop;
+  if (context.flags().IsSet("without")) {
+    context.flags().JoinRepeated("without");
+    CAIRN_ASSIGN_OR_RETURN(stop, JudgeStop(cluster.members(), flags.without));
+  }
+  CAIRN_RETURN_IF_ERROR(
+      context.Write(format == "json" ? DoctorJson(cluster, stop) : DoctorText(cluster, stop)));
+  const bool passes = stop ? stop->obstacles.empty() : kv::diagnosis::IsHealthy(cluster);
+  return passes ? absl::OkStatus() : ExitWith(kProblemsFound);
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ StateVerdict CompareStates(const std::vector<MemberState>& members) {
     verdict.damaged = verdict.damaged || !problems.empty();
     if (!member.failure.empty()) {
       problems += "; not compared: " + member.failure;
-    } else if (!member.digest || (!member.hash && !member.learner)) {
+    } else if (!member.digest || (!member.hash && !member.digest_only)) {
       problems += "; not compared: it is too far from the others at the moment, try again";
     }
     verdict.equal = verdict.equal && problems.empty();

@@ -14,7 +14,7 @@ struct MemberState {
   std::string finding = {};  // Corruption that the member detected itself.
   std::optional<std::uint64_t> digest = {};
   std::optional<std::uint32_t> hash = {};
-  bool learner = false;           // As in etcd, a learner serves no hash, so only its digest is compared.
+  bool digest_only = false;       // Neither a learner, as in etcd, nor a caller without root gets a hash.
   bool unconfirmed_copy = false;  // It only repeats the state of its source, so it counts for no majority.
 };
 

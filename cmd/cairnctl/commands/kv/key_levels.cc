@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/tls_identity.h"
 #include "kv/model/text.h"
 #include "kv/tls/identity.h"
 #include "kv/tls/names.h"
@@ -35,8 +36,8 @@ kv::KeyRange RangeAbove(const kv::KeyRange& range, const kv::KeyRange& done) {
 std::string OwnUserName(const CommandContext& context) {
   std::string login = context.channel_options().user;
   if (!login.empty()) return login;
-  const kv::tls::Identity* const identity = kv::client::IdentityOf(context.tls()).value_or(nullptr);
-  return identity == nullptr ? "" : kv::tls::CommonNameOf(*identity->chain.front());
+  const auto identity = kv::client::IdentityOf(context.tls()).value_or(nullptr);
+  return identity == nullptr ? "" : kv::tls::UserNameOf(*identity->chain.front());
 }
 
 }  // namespace

@@ -94,7 +94,7 @@ absl::StatusOr<double> OverheadOfHistory(const kv::etcd::compare::Connection& me
 
 }  // namespace
 
-// The rates are those of "Time and memory" in docs/from-etcd/migration.md.
+// The rates are those of "Migration" in docs/reference/performance.md.
 MigrationEstimate EstimateMigration(const kv::etcd::compare::EtcdMemberList& cluster,
                                     const kv::etcd::compare::Comparison& comparison) {
   constexpr std::uint64_t kSpareBytes = 256 << 20;

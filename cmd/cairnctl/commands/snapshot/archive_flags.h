@@ -16,7 +16,7 @@ struct ArchiveFlags {
 
   void AddTo(FlagSet& flags) {
     flags.Add("archive", &url, "as cairnd's: s3://BUCKET/PREFIX or file:///PATH")
-        .Add("archive-key-file", &key_file, "as cairnd's: the key of an encrypted archive")
+        .Add("archive-key-file", &key_file, "as cairnd's: the key of an encrypted archive or backup")
         .Add("archive-history", &history, "one of the histories that `archive status` lists");
   }
 

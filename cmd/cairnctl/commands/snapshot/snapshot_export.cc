@@ -26,8 +26,12 @@ constexpr Usage kSnapshotExportUsage = {
 
 struct SnapshotExportFlags {
   std::string output;
+  BackupKeyFlag key;
 
-  void AddTo(FlagSet& flags) { flags.Add("output", &output, "the file to create; it must not exist"); }
+  void AddTo(FlagSet& flags) {
+    flags.Add("output", &output, "the file to create; it must not exist, and is not encrypted");
+    key.AddTo(flags);
+  }
 };
 
 absl::Status RunSnapshotExport(CommandContext& context, const Arguments& arguments,
@@ -38,11 +42,16 @@ absl::Status RunSnapshotExport(CommandContext& context, const Arguments& argumen
   if (flags.output == "-")
     return BadArguments("--output needs a file, because etcd's format is not written in order");
   const InterruptHandler interrupt;
+  const kv::Progress progress = ProgressLines(context, interrupt.token());
   CAIRN_ASSIGN_OR_RETURN(
-      const kv::Revision revision,
-      kv::etcd::ExportBackup(arguments[0], flags.output, ProgressLines(context, interrupt.token())));
-  MaybePrintSnapshotWarning(context, arguments[0]);
-  WarnOfDroppedQuotas(context, flags.output);
+      kv::etcd::BackupFile backup,
+      OpenBackup(arguments[0], flags.key.key_file, kv::recovery::BackupDigest::kRequired, progress));
+  CAIRN_ASSIGN_OR_RETURN(const kv::Revision revision, kv::etcd::ExportBackup(backup, flags.output, progress));
+  if (backup.cairn) PrintWarnings(context, backup);
+  CAIRN_ASSIGN_OR_RETURN(const auto output, kv::recovery::OpenBackupFile(flags.output));
+  CAIRN_ASSIGN_OR_RETURN(auto database, kv::etcd::bolt::BucketReader::Open(*output));
+  if (const std::string dropped = kv::etcd::WarningOfDroppedQuotas(database); !dropped.empty())
+    context.Err(fmt::format("Warning: {}\n", dropped));
   return context.Write(
       fmt::format("Exported revision {} to {}\n", revision.value(), PrintableName(flags.output)));
 }

@@ -9,11 +9,11 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <functional>
 #include <system_error>
 
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/etcd/format/restore_file.h"
-#include "kv/recovery/backup/backup_reader.h"
+#include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
@@ -54,7 +54,7 @@ bool LinksToDescriptor(std::filesystem::path path) {
   return false;
 }
 
-absl::StatusOr<UniqueFd> OpenBackupStream(const std::string& path) {
+absl::StatusOr<UniqueFd> OpenOutputStream(const std::string& path) {
   // Standard output may be a socket, or another user's pipe, which cannot be opened by name.
   UniqueFd stream(path == "-" || NamesOpenFile(path, STDOUT_FILENO)
                       ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
@@ -83,12 +83,18 @@ absl::StatusOr<UniqueFd> CreatePartFile(const std::string& part) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> SnapshotFileWriter::Create(const std::string& path) {
+absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> SnapshotFileWriter::Create(
+    const std::string& path, const std::optional<kv::recovery::ObjectKey>& key) {
   std::error_code error;
   const bool is_stream = path == "-" || std::filesystem::is_other(path, error) || LinksToDescriptor(path);
   const std::string part = is_stream ? "" : path + ".part";
-  CAIRN_ASSIGN_OR_RETURN(UniqueFd file, is_stream ? OpenBackupStream(path) : CreatePartFile(part));
-  return std::unique_ptr<SnapshotFileWriter>(new SnapshotFileWriter(path, part, std::move(file)));
+  CAIRN_ASSIGN_OR_RETURN(UniqueFd file, is_stream ? OpenOutputStream(path) : CreatePartFile(part));
+  std::unique_ptr<SnapshotFileWriter> writer(new SnapshotFileWriter(path, part, std::move(file)));
+  auto plain = std::make_unique<kv::recovery::ForwardingWriter>(
+      std::bind_front(&SnapshotFileWriter::WriteToFile, writer.get()));
+  CAIRN_ASSIGN_OR_RETURN(writer->sink_,
+                         kv::recovery::Encrypting(std::move(plain), kv::recovery::kBackupObjectName, key));
+  return writer;
 }
 
 SnapshotFileWriter::~SnapshotFileWriter() {
@@ -101,13 +107,18 @@ absl::Status SnapshotFileWriter::Append(std::string_view bytes) {
                                                                      : Write(kv::recovery::Sha256::kBytes);
 }
 
+absl::Status SnapshotFileWriter::WriteToFile(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t count = write(file_.get(), bytes.data(), bytes.size());
+    if (count < 0 && errno != EINTR) return SnapshotWriteError(path_);
+    if (count > 0) bytes.remove_prefix(static_cast<std::size_t>(count));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status SnapshotFileWriter::Write(std::size_t keep) {
   const std::string_view bytes = std::string_view(buffer_).substr(0, buffer_.size() - keep);
-  for (std::string_view rest = bytes; !rest.empty();) {
-    const ssize_t count = write(file_.get(), rest.data(), rest.size());
-    if (count < 0 && errno != EINTR) return SnapshotWriteError(path_);
-    if (count > 0) rest.remove_prefix(static_cast<std::size_t>(count));
-  }
+  CAIRN_RETURN_IF_ERROR(sink_->Append(bytes));
   if (keep > 0) digest_.Add(bytes);
   written_ += bytes.size();
   buffer_.erase(0, bytes.size());
@@ -134,6 +145,7 @@ absl::Status SnapshotFileWriter::Finish() {
         fmt::format("the {} bytes received do not match their SHA-256: take it once more", written_));
   }
   CAIRN_RETURN_IF_ERROR(Write(0));
+  CAIRN_RETURN_IF_ERROR(sink_->Commit());
   CAIRN_RETURN_IF_ERROR(Sync());
   if (is_stream()) return absl::OkStatus();
   if (!NamesOpenFile(part_, file_.get()))
@@ -142,11 +154,16 @@ absl::Status SnapshotFileWriter::Finish() {
   return files::Sync(DirectoryOf(path_));
 }
 
-bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path) {
-  const std::string warning = kv::recovery::WarningOfBackup(path);
-  if (warning.empty()) return false;
-  context.Err(fmt::format("Warning: {}\n", Printable(warning)));
-  return true;
+absl::StatusOr<kv::etcd::BackupFile> OpenBackup(const std::string& path, const std::string& key_file,
+                                                kv::recovery::BackupDigest digest,
+                                                const kv::Progress& progress) {
+  CAIRN_ASSIGN_OR_RETURN(const auto key, kv::recovery::ReadOptionalKey(key_file));
+  return kv::etcd::BackupFile::Open(path, key, digest, progress);
+}
+
+void PrintWarnings(CommandContext& context, kv::etcd::BackupFile& backup) {
+  for (const std::string& warning : backup.Warnings())
+    context.Err(fmt::format("Warning: {}\n", kv::EscapeUnprintable(warning)));
 }
 
 RestoreNeeds RestoreNeeds::Of(kv::ClusterVersion version, std::string_view program) {
@@ -160,11 +177,6 @@ RestoreNeeds RestoreNeeds::Of(kv::ClusterVersion version, std::string_view progr
 std::string RestoreNeeds::Text() const {
   return fmt::format("{}; release {} and later can restore it",
                      cluster_version == 0 ? "not recorded" : std::to_string(cluster_version), oldest_release);
-}
-
-void WarnOfDroppedQuotas(CommandContext& context, const std::string& path) {
-  if (const std::string dropped = kv::etcd::WarningOfDroppedQuotas(path); !dropped.empty())
-    context.Err(fmt::format("Warning: {}\n", dropped));
 }
 
 }  // namespace cairn::ctl

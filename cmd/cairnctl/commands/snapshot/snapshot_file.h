@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "kv/etcd/format/backup_file.h"
 #include "kv/recovery/backup/backup_format.h"
 #include "raft/base/unique_fd.h"
 
@@ -22,7 +24,8 @@ namespace cairn::ctl {
 class SnapshotFileWriter {
  public:
   // The file has mode 0600, because it holds the whole store. Fails while another writer has the same file.
-  static absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> Create(const std::string& path);
+  static absl::StatusOr<std::unique_ptr<SnapshotFileWriter>> Create(
+      const std::string& path, const std::optional<kv::recovery::ObjectKey>& key);
   ~SnapshotFileWriter();
   SnapshotFileWriter(const SnapshotFileWriter&) = delete;
   SnapshotFileWriter& operator=(const SnapshotFileWriter&) = delete;
@@ -39,19 +42,33 @@ class SnapshotFileWriter {
 
   // Writes all but the last `keep` buffered bytes. With 0, the buffer holds only the SHA-256.
   absl::Status Write(std::size_t keep);
+  absl::Status WriteToFile(std::string_view bytes);
   absl::Status Sync();
 
   const std::string path_;
   const std::string part_;  // Empty for a stream.
   const UniqueFd file_;
-  std::string buffer_;  // Unwritten bytes, which may end in the digest.
+  std::unique_ptr<kv::recovery::ObjectWriter> sink_;  // Encrypts if there is a key, and calls WriteToFile().
+  std::string buffer_;                                // Unwritten bytes, which may end in the digest.
   std::uint64_t written_ = 0;
   std::uint64_t synced_ = 0;     // The value of written_ at the last sync.
   kv::recovery::Sha256 digest_;  // Covers the written bytes.
 };
 
-// Prints what the backup at `path` may lack, if its header says so. Returns whether it did.
-bool MaybePrintSnapshotWarning(CommandContext& context, const std::string& path);
+// The flag of a command that writes or reads a backup.
+struct BackupKeyFlag {
+  std::string key_file;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("archive-key-file", &key_file, "as cairnd's: the key of an encrypted backup");
+  }
+};
+
+absl::StatusOr<kv::etcd::BackupFile> OpenBackup(const std::string& path, const std::string& key_file,
+                                                kv::recovery::BackupDigest digest,
+                                                const kv::Progress& progress);
+// Prints what a restore of the backup may lack.
+void PrintWarnings(CommandContext& context, kv::etcd::BackupFile& backup);
 
 // Which releases can restore a backup.
 struct RestoreNeeds {
@@ -62,8 +79,5 @@ struct RestoreNeeds {
   static RestoreNeeds Of(kv::ClusterVersion version, std::string_view program);
   [[nodiscard]] std::string Text() const;
 };
-
-// Names the prefix quotas that a restore of `path` leaves out, if there are any.
-void WarnOfDroppedQuotas(CommandContext& context, const std::string& path);
 
 }  // namespace cairn::ctl

@@ -8,7 +8,7 @@
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
-#include "kv/etcd/format/restore_file.h"
+#include "kv/etcd/format/backup_file.h"
 #include "kv/recovery/archive/restore.h"
 #include "kv/recovery/backup/restored_directory.h"
 #include "raft/base/status.h"
@@ -28,6 +28,7 @@ constexpr Usage kSnapshotRestoreUsage = {
         "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
         "--bump-revision defaults to 0, so that revisions and history stay and watches resume.\n"
         "A snapshot that etcdctl saved from cairn is a backup: its revision is raised.\n"
+        "The file - is standard input.\n"
         "With --archive instead of a file, it restores the moment --to, or the newest archived state.",
     .examples =
         "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one member, which listens on 2380\n"
@@ -72,7 +73,7 @@ absl::Status CheckRestoreSource(const CommandContext& context, std::size_t files
                                 const SnapshotRestoreFlags& flags) {
   if (!flags.archive.url.empty())
     return files == 0 ? absl::OkStatus() : BadArguments("give either a file or --archive");
-  for (const char* flag : {"to", "archive-key-file", "archive-history"}) {
+  for (const char* flag : {"to", "archive-history"}) {
     if (context.flags().IsSet(flag)) return BadArguments(fmt::format("--{} needs --archive", flag));
   }
   return files == 1 ? absl::OkStatus() : BadArguments("snapshot restore requires exactly one argument");
@@ -134,13 +135,18 @@ absl::StatusOr<kv::recovery::RestoredMember> RestoreFromArchive(CommandContext& 
 absl::StatusOr<kv::recovery::RestoredMember> RestoreFromFile(CommandContext& context, const std::string& path,
                                                              SnapshotRestoreFlags& flags) {
   if (context.options().has_etcd_name()) UseEtcdutlDefaults(flags);
-  // A file of etcd's is how a cluster migrates, and its watches are to resume.
-  if (kv::etcd::WasWrittenByEtcd(path) && !context.flags().IsSet("bump-revision")) flags.bump = 0;
-  CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
   CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, RestoreSettings(context, flags));
+  if (context.flags().IsSet("bump-revision")) CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
   const auto digest =
       flags.skip_hash_check ? kv::recovery::BackupDigest::kOptional : kv::recovery::BackupDigest::kRequired;
-  return kv::etcd::RestoreFile(settings, path, digest, flags.bump, ProgressLines(context));
+  CAIRN_ASSIGN_OR_RETURN(kv::etcd::BackupFile file,
+                         OpenBackup(path, flags.archive.key_file, digest, ProgressLines(context)));
+  // A file of etcd's is how a cluster migrates, and its watches are to resume.
+  if (file.was_written_by_etcd() && !context.flags().IsSet("bump-revision")) flags.bump = 0;
+  CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
+  CAIRN_ASSIGN_OR_RETURN(kv::recovery::RestoredMember member, file.Restore(settings, flags.bump));
+  PrintWarnings(context, file);
+  return member;
 }
 
 absl::Status RunSnapshotRestore(CommandContext& context, const Arguments& arguments,
@@ -149,10 +155,6 @@ absl::Status RunSnapshotRestore(CommandContext& context, const Arguments& argume
   CAIRN_ASSIGN_OR_RETURN(const kv::recovery::RestoredMember member,
                          flags.archive.url.empty() ? RestoreFromFile(context, arguments[0], flags)
                                                    : RestoreFromArchive(context, flags));
-  if (flags.archive.url.empty()) {
-    MaybePrintSnapshotWarning(context, arguments[0]);
-    WarnOfDroppedQuotas(context, arguments[0]);
-  }
   context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                           member.store.revision.value(), member.identity.member.value(),
                           member.identity.cluster.value()));

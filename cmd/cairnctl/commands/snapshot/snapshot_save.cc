@@ -31,13 +31,16 @@ constexpr Usage kSnapshotSaveUsage = {
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
         "cairnctl --endpoints n2.example:2379 snapshot save backup.db   of this member\n"
+        "cairnctl snapshot save backup.db --archive-key-file /etc/cairn/backup.key   encrypted\n"
         "cairnctl snapshot save - | gpg --encrypt --recipient ops > backup.db.gpg",
 };
 
 struct SnapshotSaveFlags {
   std::string consistency = "l";
+  BackupKeyFlag key;
 
   void AddTo(FlagSet& flags) {
+    key.AddTo(flags);
     flags.Add("consistency", &consistency, "l: linearizable; s: also without a quorum, may be stale",
               {"l", "s"});
   }
@@ -96,8 +99,10 @@ absl::Status RunSnapshotSave(CommandContext& context, const Arguments& arguments
   const bool accepts_stale = flags.consistency == "s";
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   const std::string& path = arguments[0];
+  CAIRN_ASSIGN_OR_RETURN(const auto key, kv::recovery::ReadOptionalKey(flags.key.key_file));
   // Opened first, so that the reader of a named pipe does not wait for ever after a failure.
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFileWriter> file, SnapshotFileWriter::Create(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFileWriter> file,
+                         SnapshotFileWriter::Create(path, key));
   const EndpointSearch search = FindEndpoint(
       context, [](const pb::StatusResponse& status) { return status.leader() != 0 && !status.islearner(); });
   const std::optional<RespondingEndpoint>& preferred = search.found ? search.found : search.other;
@@ -105,10 +110,18 @@ absl::Status RunSnapshotSave(CommandContext& context, const Arguments& arguments
   CAIRN_ASSIGN_OR_RETURN(const std::size_t endpoint,
                          accepts_stale ? preferred->endpoint : FindCurrentEndpoint(context, *preferred));
   CAIRN_RETURN_IF_ERROR(ReceiveBackup(context, endpoint, accepts_stale, *file));
-  // A stream cannot be read back, and neither etcd's format nor an earlier release's backup has a warning.
-  if (accepts_stale && (file->is_stream() || !MaybePrintSnapshotWarning(context, path)) &&
-      preferred->status.leader() == 0)
-    context.Err("Warning: the snapshot may lack acknowledged writes, because the member had no leader\n");
+  if (accepts_stale) {
+    // A stream cannot be read back, and neither etcd's format nor an earlier release's backup has a warning.
+    absl::StatusOr<kv::etcd::BackupFile> saved;
+    if (!file->is_stream() && !context.options().has_etcd_name())
+      saved =
+          kv::etcd::BackupFile::Open(path, key, kv::recovery::BackupDigest::kRequired, kv::IgnoreProgress);
+    if (saved.ok() && saved->cairn && !saved->Warnings().empty()) {
+      PrintWarnings(context, *saved);
+    } else if (preferred->status.leader() == 0) {
+      context.Err("Warning: the snapshot may lack acknowledged writes, because the member had no leader\n");
+    }
+  }
   if (file->is_stream()) return absl::OkStatus();  // Standard output may be that stream.
   return context.Write(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
 }

@@ -4,7 +4,6 @@
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/etcd/format/etcd_source.h"
 #include "kv/recovery/backup/backup_reader.h"
 #include "raft/base/status.h"
 
@@ -24,7 +23,9 @@ constexpr Usage kSnapshotStatusUsage = {
         "that\n"
         "can restore it.\n"
         "Under the names etcdctl and etcdutl, figures and columns are those of etcdutl 3.6.",
-    .examples = "cairnctl snapshot status backup.db -w table",
+    .examples =
+        "cairnctl snapshot status backup.db -w table\n"
+        "gpg --decrypt backup.db.gpg | cairnctl snapshot status -   from standard input",
 };
 
 // As etcdutl 3.6 does, this counts the placeholder of --bump-revision too.
@@ -41,10 +42,7 @@ absl::StatusOr<std::int64_t> CountLiveKeys(kv::etcd::Snapshot& source) {
   return std::ssize(live);
 }
 
-absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(
-      kv::etcd::Snapshot source,
-      kv::etcd::OpenSource(path, kv::recovery::BackupDigest::kOptional, ProgressLines(context)));
+absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, kv::etcd::Snapshot& source) {
   CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
   SnapshotStatus status{.hash = summary.hash,
                         .revision = summary.revision.value(),
@@ -62,29 +60,31 @@ absl::StatusOr<SnapshotStatus> ExamineEtcdFormat(CommandContext& context, const 
   return status;
 }
 
-absl::StatusOr<SnapshotStatus> ExamineSnapshot(CommandContext& context, const std::string& path) {
-  if (kv::etcd::IsSource(path)) return ExamineEtcdFormat(context, path);
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::recovery::BackupBytesInput> input,
-                         kv::recovery::OpenBackupFile(path));
-  CAIRN_ASSIGN_OR_RETURN(
-      const std::unique_ptr<kv::recovery::BackupReader> backup,
-      kv::recovery::BackupReader::Open(std::move(input), kv::recovery::BackupDigest::kOptional));
-  CAIRN_RETURN_IF_ERROR(backup->VerifyRemaining());
+absl::StatusOr<SnapshotStatus> ExamineCairnFormat(kv::recovery::BackupReader& backup) {
+  CAIRN_RETURN_IF_ERROR(backup.VerifyRemaining());
   return SnapshotStatus{
-      .hash = static_cast<std::uint32_t>(backup->checksum()),
-      .revision = backup->info().revision.value(),
-      .keys = backup->info().keys,
-      .bytes = backup->size(),
-      .cluster_version = backup->info().cluster_version,
+      .hash = static_cast<std::uint32_t>(backup.checksum()),
+      .revision = backup.info().revision.value(),
+      .keys = backup.info().keys,
+      .bytes = backup.size(),
+      .cluster_version = backup.info().cluster_version,
       .oldest_release =
-          RestoreNeeds::Of(backup->info().cluster_version, backup->info().program).oldest_release};
+          RestoreNeeds::Of(backup.info().cluster_version, backup.info().program).oldest_release};
 }
 
-absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& arguments) {
+absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& arguments,
+                               const BackupKeyFlag& flags) {
   if (arguments.size() != 1) return BadArguments("snapshot status requires exactly one argument");
   CAIRN_RETURN_IF_ERROR(context.Prepare());
-  CAIRN_ASSIGN_OR_RETURN(const SnapshotStatus status, ExamineSnapshot(context, arguments[0]));
-  MaybePrintSnapshotWarning(context, arguments[0]);
+  CAIRN_ASSIGN_OR_RETURN(kv::etcd::BackupFile file,
+                         OpenBackup(arguments[0], flags.key_file, kv::recovery::BackupDigest::kOptional,
+                                    ProgressLines(context)));
+  // Without its SHA-256, a stream cannot be told from one that was cut short.
+  if (file.etcd && !file.etcd->has_digest() && kv::recovery::IsBackupStream(arguments[0]))
+    return absl::DataLossError("the stream is truncated: the SHA-256 at its end is missing");
+  CAIRN_ASSIGN_OR_RETURN(const SnapshotStatus status, file.etcd ? ExamineEtcdFormat(context, *file.etcd)
+                                                                : ExamineCairnFormat(*file.cairn));
+  if (file.cairn) PrintWarnings(context, file);
   // Scripts count the columns of the other formats.
   if (!status.oldest_release.empty() && !context.options().has_etcd_name() &&
       !context.options().format.starts_with("json")) {
@@ -97,6 +97,7 @@ absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& argumen
 
 }  // namespace
 
-constexpr CliCommand kSnapshotStatusCommand = {kSnapshotStatusUsage, WithoutFlags<RunSnapshotStatus>};
+constexpr CliCommand kSnapshotStatusCommand = {kSnapshotStatusUsage,
+                                               WithFlags<BackupKeyFlag, RunSnapshotStatus>};
 
 }  // namespace cairn::ctl

@@ -26,11 +26,11 @@ constexpr std::uint64_t kRecordTtlMax = 9'000'000'000;  // The servers' limit.
 constexpr std::uint64_t kMaxTokenBytes = 256 << 20;     // Escapes make a value up to six times as long.
 constexpr int kMaxRecordDepth = 64;
 
-// The first eight are read. `get`, `watch` and `history` print the others, which a put cannot set.
+// The first ten are read. `get`, `watch` and `history` print the others, which a put cannot set.
 constexpr std::string_view kRecordFields[] = {
-    "key",   "value",       "key_base64", "value_base64",    "lease",   "ttl",
-    "flags", "type",        "revision",   "create_revision", "version", "time",
-    "user",  "user_base64", "previous",   "kubernetes"};
+    "key",     "value",     "key_base64", "value_base64", "lease",    "ttl",
+    "flags",   "namespace", "partition",  "type",         "revision", "create_revision",
+    "version", "time",      "user",       "user_base64",  "previous", "kubernetes"};
 constexpr std::string_view kResponseKeyFields[] = {"key",          "value",  "lease", "create_revision",
                                                    "mod_revision", "version"};
 constexpr std::string_view kResponseFields[] = {"header", "kvs", "more", "count"};
@@ -314,12 +314,28 @@ class RecordParser {
       // Consul also decodes an object that lacks its flags.
       return Fail(R"(only some objects have Consul's "flags", so it is unclear which values are base64)");
     }
+    if (!is_response_ && !HasFirstScope()) {
+      return Fail(
+          R"(its Consul "namespace" or "partition" differs from the first object's; export each apart, and import it with its own --dest-prefix)");
+    }
     absl::StatusOr<KeyRecord> record = is_response_ ? ResponseKeyOf(*fields_) : RecordOf(*fields_, losses_);
     if (!record.ok()) return Check(record.status());
     if (record->key.empty()) return Fail("the key is empty");
     record->position = position_;
     status_ = visit_(*record);
     return status_.ok();
+  }
+
+  // Consul Enterprise has a key space for each partition and namespace, whose keys would overwrite each
+  // other.
+  bool HasFirstScope() {
+    const auto text = [this](std::string_view name) {
+      const RecordFields::Field* const field = fields_->Find(name);
+      return field == nullptr ? "default" : field->text;
+    };
+    const std::pair scope(text("partition"), text("namespace"));
+    if (!first_scope_) first_scope_ = scope;
+    return scope == *first_scope_;
   }
 
   bool Check(const absl::Status& status) { return status.ok() || Fail(MessageOf(status)); }
@@ -336,8 +352,9 @@ class RecordParser {
   RecordPosition position_{.line = 0};
   bool in_array_ = false;
   std::optional<bool> array_is_consul_;  // Known after its first object.
-  int depth_ = 0;                        // Of open brackets, from the outermost object on.
-  std::string name_;                     // Of the field in the record or the response.
+  std::optional<std::pair<std::string, std::string>> first_scope_;
+  int depth_ = 0;     // Of open brackets, from the outermost object on.
+  std::string name_;  // Of the field in the record or the response.
   std::optional<RecordFields> fields_;
   int fields_depth_ = 0;  // 0 outside a record.
   bool is_response_ = false;

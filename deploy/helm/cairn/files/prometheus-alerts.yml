@@ -12,6 +12,25 @@ groups:
           description: Run cairnctl doctor.
           runbook: docs/operating/runbook.md#a-member-is-down
 
+      - alert: CairnClusterDown
+        expr: 2 * sum by (job) (up{job=~"cairn.*"}) <= count by (job) (up{job=~"cairn.*"})
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Half or more of the members of {{ $labels.job }} cannot be scraped."
+          description: Start them. Run cairnctl doctor.
+          runbook: docs/operating/runbook.md#a-member-is-down
+
+      # Evicted pods have no `up` series. For a cluster that you have deleted, it ends after a day.
+      - alert: CairnClusterMissing
+        expr: count by (job) (last_over_time(up{job=~"cairn.*"}[1d])) unless count by (job) (up{job=~"cairn.*"})
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "All members of {{ $labels.job }} have vanished from Prometheus' targets."
+          description: Check that its pods or hosts exist, and the service discovery.
+          runbook: docs/operating/runbook.md#a-member-is-down
+
       - alert: CairnNoLeader
         expr: etcd_server_has_leader{job=~"cairn.*"} == 0
         for: 2m
@@ -229,10 +248,12 @@ groups:
           runbook: docs/operating/runbook.md#slow-watchers
 
       - alert: CairnCertificateExpiring
-        expr: min by (job, instance, file) (cairn_tls_certificate_expiry_timestamp_seconds{job=~"cairn.*"}) - time() < 30 * 86400
+        expr: |
+          min by (job, instance, file) (cairn_tls_certificate_warning_timestamp_seconds{job=~"cairn.*"}
+            or cairn_tls_certificate_expiry_timestamp_seconds{job=~"cairn.*"} - 30 * 86400) < time()
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.file }} on {{ $labels.instance }} has less than 30 days left."
+          summary: "{{ $labels.file }} on {{ $labels.instance }} expires soon."
           description: Replace the file. No restart is needed.
           runbook: docs/operating/security.md#renew-revoke-rotate
 
@@ -244,6 +265,15 @@ groups:
           summary: "{{ $labels.instance }} cannot reload its {{ $labels.port }} TLS files."
           description: Correct them before its next restart. Its log names the error.
           runbook: docs/operating/security.md#when-a-reload-fails
+
+      - alert: CairnAuditFailing
+        expr: cairn_audit_failing{job=~"cairn.*"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} is not written, or has lost records."
+          description: Run cairnctl doctor. Check the output's free space and permissions.
+          runbook: docs/operating/audit.md#when-records-are-left-out
 
       - alert: CairnTakeoverFailing
         expr: cairn_migration_failing{job=~"cairn.*"} == 1

@@ -60,8 +60,8 @@
     {{- fail "restore.enabled needs archive.url or restore.from" }}
   {{- else if and .existingClaim (not (regexMatch "^(file://)?/restore(/|$)" (toString .from))) }}
     {{- fail "restore.existingClaim is mounted at /restore, so restore.from must begin with /restore or file:///restore" }}
-  {{- else if and (hasPrefix "/" (toString .from)) (or .to .history .keySecret) }}
-    {{- fail "restore.to, restore.history and restore.keySecret need an archive's URL in restore.from" }}
+  {{- else if and (hasPrefix "/" (toString .from)) (or .to .history) }}
+    {{- fail "restore.to and restore.history need an archive's URL in restore.from" }}
   {{- end }}
 {{- end }}
 {{- $bundles := list (.Values.tls.caBundle).configMap (.Values.tls.caBundle).secret | compact }}

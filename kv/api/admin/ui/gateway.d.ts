@@ -40,7 +40,7 @@ interface MemberReport {
   voter?: boolean;
   version?: {server?: string; commit?: string; cluster_version?: number; supported_cluster_version?: number};
   status?: Integers<"leader" | "raftIndex" | "raftAppliedIndex" | "dbSize"> & {header: Header; errors?: string[]};
-  details?: Integers<"quota_bytes" | "disk_free_bytes" | "watchers" | "keys"> & {
+  details?: Integers<"quota_bytes" | "disk_free_bytes" | "watchers" | "keys" | "incarnation"> & {
     links?: Integers<"to" | "match">[];
     intervals?: Interval[];
     backups?: Backups;
@@ -64,7 +64,7 @@ interface Quota extends Integers<"bytes" | "live_bytes" | "limit_bytes" | "keys"
 }
 
 interface PrefixSize extends Integers<"keys" | "live_bytes" | "history_bytes"> {prefix?: Base64}
-interface Diagnosis {header: Header; members: MemberReport[]; merged_findings?: Finding[]; load?: Load; quotas?: Quota[]}
+interface Diagnosis {header: Header; members: MemberReport[]; merged_findings?: Finding[]; load?: Load; quotas?: Quota[]; failure_tolerance?: number}
 
 interface SlowRequest extends Integers<`${string}_micros` | "response_bytes"> {
   method: string;
@@ -83,6 +83,7 @@ interface Responses {
   "auth/user/get": {roles?: string[]};
   "cairn/diagnose": Diagnosis;
   "cairn/history/changes": {changes?: Change[]; next_revision?: Int64; next_change?: number};
+  "cairn/logout": {ended?: boolean};
   "cairn/prefix-sizes": {sizes?: PrefixSize[]; next?: object};
   "cairn/slow-requests": {requests?: SlowRequest[]};
   "kv/range": {header: Header; kvs?: KeyValue[]; more?: boolean; count?: Int64};

@@ -97,7 +97,7 @@ class KeyDetails {
     const {rev, diff} = this.#address;
     const kv = await this.#readVersion(revision);
     const change = await readChange(btoa(this.#key), kv?.mod_revision ?? revision, this.#signal);
-    const other = diff ? await this.#readVersion(diff) : undefined;
+    const other = diff ? await this.#readVersion(diff).catch((error) => isCompacted(error) ? null : Promise.reject(error)) : undefined;
     this.#signal.throwIfAborted();
     if (!kv) {
       this.#showNoValue(change ? note(`Deleted at revision ${revision}: `, stamp(change)) :
@@ -106,7 +106,7 @@ class KeyDetails {
     }
     this.#showFacts(kv, change, newest);
     this.#showValue(kv, other);
-    return this.#showVersions(newest, kv, other);
+    return this.#showVersions(newest, kv, other ?? undefined);
   }
 
   /** @param {Partial<Address>} fields @param {string} label */
@@ -134,7 +134,7 @@ class KeyDetails {
     }).map(([term, fact]) => make("div", {}, make("dt", {}, term), make("dd", {}, fact))));
   }
 
-  /** @param {KeyValue} kv @param {KeyValue | undefined} other */
+  /** @param {KeyValue} kv @param {KeyValue | null | undefined} other Null if it was compacted. */
   #showValue(kv, other) {
     const {rev, diff, raw} = this.#address;
     const json = indentJson(valueBytes(kv));
@@ -149,6 +149,9 @@ class KeyDetails {
     byId("download").hidden = false;
     byId("download").onclick = () => downloadValue(kv);
     if (!diff) return update(byId("key-value"), [json && !raw ? jsonBlock(json) : textBlock((!raw && decoded) || valueBytes(kv))]);
+    if (other === null) {
+      return update(byId("key-value"), [note(`Revision ${diff} was compacted, so there is nothing to compare with. Choose Value to see this version.`)]);
+    }
     const [older, newer] = BigInt(diff) < BigInt(kv.mod_revision) ? [other, kv] : [kv, other];
     const [from, to] = [older, newer].map((each) => each ? `version ${each.version} (revision ${each.mod_revision})` : `no key (revision ${diff})`);
     return update(byId("key-value"), [note(`From ${from} to ${to}`), diffBlock(valueBytes(older), valueBytes(newer), {raw: Boolean(raw)})]);

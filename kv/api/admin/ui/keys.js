@@ -40,6 +40,18 @@ function entryItem({name, keys, kv}, {prefix = "", from, key}) {
   return make("li", {}, link(target, attributes, bytesLabel(name.slice(levelOf(prefix).length) || name), summary));
 }
 
+/**
+ * What to do about a level without keys.
+ * @param {Bytes} prefix @returns {Child[]}
+ */
+function noKeysAdvice(prefix) {
+  if (readableRanges(prefix).length === 0) return [];  // permissionNote() says it.
+  if (!prefix) return ["Write a key, for example with ", make("code", {}, "cairnctl put greeting hello"), "."];
+  const other = prefix.startsWith("/") ? prefix.slice(1) : `/${prefix}`;
+  return ["A search matches the start of a key, and its case. Shorten it, or try ",
+    ...(other ? [link({view: "keys", prefix: other}, {class: "bytes"}, displayBytes(other)), " or "] : []), link({view: "keys"}, {}, "all keys"), "."];
+}
+
 class KeyBrowser {
   /** @type {Address | null} */
   #address = null;
@@ -90,7 +102,7 @@ class KeyBrowser {
     this.#changes?.stop();
     this.#address = this.#level = this.#changes = null;
     this.#previousPages.clear();
-    for (const id of ["breadcrumbs", "keys", "key-count", "key-pages", "changes"]) byId(id).replaceChildren();
+    for (const id of ["breadcrumbs", "keys", "key-count", "key-advice", "key-pages", "changes"]) byId(id).replaceChildren();
     clearKeyDetails();
   }
 
@@ -99,6 +111,7 @@ class KeyBrowser {
     const {prefix = "", from = ""} = address;
     if (next) this.#previousPages.set(next, from);
     setText("key-count", total ? countOf(total, "key") : "No keys");
+    update(byId("key-advice"), entries.length ? [] : [note(...noKeysAdvice(prefix))]);
     update(byId("keys"), entries.map((entry) => entryItem(entry, address)));
     update(byId("key-pages"), pageLinks({view: "keys", prefix, from}, {previous: this.#previousPages.get(from), next}));
   }

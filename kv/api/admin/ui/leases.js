@@ -58,13 +58,15 @@ async function readRows(names, readRow) {
 
 /**
  * Fills the table of leases or of locks.
- * @param {"lease" | "lock"} kind @param {{rows: Element[], links: Element[], title: string, truncated?: boolean}} contents
+ * @param {"lease" | "lock"} kind @param {{rows: Element[], links: Element[], title: string, truncated?: boolean, prefix?: Bytes}} contents
  */
-function showTable(kind, {rows, links, title, truncated}) {
+function showTable(kind, {rows, links, title, truncated, prefix}) {
   update(byId(`${kind}s`), rows);
   update(byId(`${kind}-pages`), links);
   byId(`${kind}-table`).hidden = rows.length === 0;
-  setText(`${kind}-count`, truncated ? `${title} among the first ${count(KEYS_SCANNED_MAX)} keys. Enter a prefix to search others.` : title);
+  const isEmptySearch = rows.length === 0 && Boolean(prefix);
+  if (truncated) setText(`${kind}-count`, `${title} among the first ${count(KEYS_SCANNED_MAX)} keys. Enter a prefix to search others.`);
+  else setText(`${kind}-count`, isEmptySearch ? `${title}. A search matches the start of a key: shorten it, or clear it.` : title);
 }
 
 /**
@@ -103,5 +105,5 @@ async function refreshLeases(address, signal) {
   signal.throwIfAborted();
   const title = selected ? `Lease ${selected}${rows.length ? "" : " has ended, or never existed"}` : countOf(all.length, "lease");
   const links = selected ? [link({view: "leases"}, {class: "button"}, "All leases")] : pageLinks(address, page);
-  showTable("lease", {rows, links, title, truncated: scan?.truncated});
+  showTable("lease", {rows, links, title, truncated: scan?.truncated, prefix});
 }

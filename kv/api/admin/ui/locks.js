@@ -57,5 +57,5 @@ async function refreshLocks(address, signal) {
   const page = pageOf([...queues].sort(), address.from);
   const rows = await readRows(page.names, (queue) => lockRow(queue, signal));
   signal.throwIfAborted();
-  showTable("lock", {rows, links: pageLinks(address, page), title: countOf(queues.size, "lock"), truncated});
+  showTable("lock", {rows, links: pageLinks(address, page), title: countOf(queues.size, "lock"), truncated, prefix: address.prefix});
 }

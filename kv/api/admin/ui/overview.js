@@ -58,13 +58,14 @@ function findingCard({check, severity, cause, evidence, advice, command}) {
     make("dl", {}, ...Object.entries(rows).flatMap(([term, text]) => [make("dt", {}, term), make("dd", {}, text)])));
 }
 
-/** @param {MemberReport[]} members @param {MemberReport | undefined} own @param {MemberReport | undefined} leader */
-function showFigures(members, own, leader) {
+/** @param {MemberReport[]} members @param {MemberReport | undefined} own @param {MemberReport | undefined} leader @param {number} tolerance */
+function showFigures(members, own, leader, tolerance) {
   const latest = members.flatMap((report) => report.details?.intervals?.slice(-1) ?? []);
   const latency = meanMicros(sum(latest, (each) => number(each.request_seconds)), sum(latest, (each) => number(each.requests)));
   const alarms = new Set(own?.status?.errors?.flatMap((error) => error.match(/alarm:(\w+)/)?.[1] ?? []));
   update(byId("figures"), Object.entries({
     "Leader": leader ? nameOf(leader) : "none",
+    "Voters that may fail": `${tolerance} of ${members.filter(({voter}) => voter).length}`,
     "Requests per second": count(sum(latest, requestRate)),
     "Mean latency": latency === null ? "–" : duration(latency),
     "Keys": count(number(own?.details?.keys)),
@@ -74,7 +75,7 @@ function showFigures(members, own, leader) {
 }
 
 /** @param {Diagnosis} diagnosis */
-function showOverview({header, members, merged_findings: findings = []}) {
+function showOverview({header, members, merged_findings: findings = [], failure_tolerance: tolerance = 0}) {
   /** @param {Int64 | undefined} id */
   const withId = (id) => members.find((report) => report.member.ID === id);
   const own = withId(header.member_id);
@@ -84,7 +85,7 @@ function showOverview({header, members, merged_findings: findings = []}) {
   if (worst?.severity === "critical") showVerdict("fail", "Critical", worst.cause, context);
   else if (worst?.severity === "warning") showVerdict("void", "Warning", worst.cause, context);
   else showVerdict("pass", "Healthy", "No problems found", context);
-  showFigures(members, own, leader);
+  showFigures(members, own, leader, tolerance);
   update(byId("findings"), findings.map(findingCard));
   update(byId("members"), members.map((report) => memberRow(report, leader)));
   showRecovery(members);

@@ -1,6 +1,8 @@
 // Navigation, login and the polling of the status.
 
 const SEARCH_DELAY_MILLISECONDS = 250;
+const NO_PASSWORD_ADVICE = "Check the name and the password. A user who has only a certificate cannot log in here; " +
+  "root can add one with a password: cairnctl user add admin && cairnctl user grant-role admin root.";
 
 const keyBrowser = new KeyBrowser();
 let openView = new AbortController();
@@ -9,6 +11,7 @@ let searchTimer = 0;
 let lastUpdate = null;
 /** @type {MemberReport[]} */
 let otherMembers = [];
+let shownStore = "";  // The cluster and the data directory of the member, as last reported.
 
 function showAddress() {
   const address = parseAddress(location.hash);
@@ -110,7 +113,14 @@ async function refreshStatus() {
   setText("cluster-name", `cluster ${hexId(cluster_id)}, member ${own ? nameOf(own) : hexId(member_id)}`);
   otherMembers = response.members.filter((report) => report !== own);
   byId("failover").hidden = Boolean(own?.status?.leader);  // A member without a leader may be the one that is cut off.
-  if (isFirst) showAddress();
+  // A cluster that is created again has the same IDs and revisions, but other data.
+  const store = `${cluster_id} ${own?.details?.incarnation}`;
+  if (store !== shownStore && !isFirst) {
+    keyBrowser.close();
+    clearUsage();
+  }
+  if (store !== shownStore || isFirst) showAddress();
+  shownStore = store;
   showOtherMembers();
   showOverview(response);
   showLoad(response);
@@ -136,7 +146,7 @@ async function repeatWhileVisible(action, milliseconds) {
 byId("login").onsubmit = async (event) => {
   event.preventDefault();
   const request = {name: inputById("user").value, password: inputById("password").value};
-  inputById("password").value = byId("login-error").textContent = "";
+  inputById("password").value = byId("login-error").textContent = byId("login-advice").textContent = "";
   try {
     sessionStorage.setItem(TOKEN, (await call("auth/authenticate", request)).token);
     sessionStorage.setItem(USER, request.name);
@@ -144,11 +154,15 @@ byId("login").onsubmit = async (event) => {
     await refreshStatus();
   } catch (error) {
     setText("login-error", messageOf(error));
+    setText("login-advice", /authentication failed/.test(messageOf(error)) ? NO_PASSWORD_ADVICE : "");
   }
 };
-byId("logout").onclick = () => {
+byId("logout").onclick = async () => {
   history.replaceState(null, "", formatAddress({view: parseAddress(location.hash).view}));  // The address may name a key.
+  const logout = call("cairn/logout", {});  // It takes the token before the page forgets it.
   askForLogin();
+  const ended = await logout.then((response) => response.ended, needsLogin);
+  setText("login-advice", ended ? "" : "This page has forgotten your token, but members may accept it until it expires.");
 };
 byId("search").onsubmit = (event) => {
   event.preventDefault();

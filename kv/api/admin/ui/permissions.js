@@ -20,7 +20,8 @@ function mayReadAll(prefix) {
 /** @param {Bytes} prefix */
 function permissionNote(prefix) {
   if (mayReadAll(prefix)) return "";
-  return readableRanges(prefix).length ? "You see only what your roles may read." : "Your roles may not read any key with this prefix.";
+  if (readableRanges(prefix).length) return "You see only what your roles may read.";
+  return "Your roles may not read any key with this prefix. Log in as another user, or ask root for a role: cairnctl user grant-role USER ROLE.";
 }
 
 /** @param {Permission[]} permissions */

@@ -2,7 +2,7 @@
 
 const STAGES = ["queue", "fsync", "quorum", "apply", "read", "other"];
 
-// Only root may list them. Asking again would fill the audit log with denials.
+// Only root and users on call may list them. Asking again would fill the audit log with denials.
 /** @type {string | null | undefined} */
 let tokenWithoutRoot;
 
@@ -35,7 +35,7 @@ async function refreshSlowRequests() {
   if (token !== sessionStorage.getItem(TOKEN)) return;
   if (error?.includes("permission denied")) {
     tokenWithoutRoot = token;
-    return showSlowRequests([], "Listing slow requests needs the root role.");
+    return showSlowRequests([], "Listing slow requests needs the root role or the on-call right.");
   }
   showSlowRequests(requests, error ?? `${requests.length ? "The slowest" : "None"} on this member in the last ten minutes.`);
 }

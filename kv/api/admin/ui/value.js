@@ -3,7 +3,9 @@
 const VALUE_BYTES_SHOWN = 65536;
 const JSON_DEPTH_MAX = 64;  // Indentation grows with the square of the depth.
 const DIFF_EDITS_MAX = 1000;  // The search needs memory for the square of this.
+const DIFF_WORD_EDITS_MAX = 32;  // Within a line.
 const DIFF_CONTEXT_LINES = 3;
+const DIFF_CONTEXT_BYTES = 60;
 const DIFF_LINES_SHOWN = 2000;
 
 // Splits valid JSON. An empty object or array is one token, and so is a string that was cut off.
@@ -50,17 +52,17 @@ function jsonBlock(json) {
   return block;
 }
 
-/** @typedef {{sign: "-" | "+" | " ", text: Bytes}} DiffLine */
+/** @typedef {{sign: "-" | "+" | " ", text: Bytes, partner?: Bytes}} DiffLine */
 /** @typedef {{x: number, y: number, sign?: "-" | "+", parent?: EditPath}} EditPath An edit, then equal lines up to before[x] and after[y]. */
 
 /**
  * Myers' greedy search: for each number of edits, the path that gets furthest on each diagonal x - y.
- * @param {Bytes[]} before @param {Bytes[]} after @returns {EditPath | undefined}
+ * @param {Bytes[]} before @param {Bytes[]} after @param {number} limit @returns {EditPath | undefined}
  */
-function shortestEditPath(before, after) {
+function shortestEditPath(before, after, limit) {
   /** @type {Map<number, EditPath>} */
   const furthest = new Map();
-  for (let edits = 0; edits <= DIFF_EDITS_MAX; edits++) {
+  for (let edits = 0; edits <= limit; edits++) {
     for (let diagonal = -edits; diagonal <= edits; diagonal += 2) {
       const [left, above] = [furthest.get(diagonal - 1), furthest.get(diagonal + 1)];
       /** @type {EditPath} */
@@ -76,19 +78,77 @@ function shortestEditPath(before, after) {
 }
 
 /**
- * Above DIFF_EDITS_MAX changed lines, all lines count as replaced.
+ * Above `limit` changed lines, all lines count as replaced. It also compares words.
  * @param {Bytes[]} before @param {Bytes[]} after @returns {DiffLine[]}
  */
-function diffLines(before, after) {
+function diffLines(before, after, limit = DIFF_EDITS_MAX) {
   /** @param {DiffLine["sign"]} sign @param {Bytes[]} lines */
   const marked = (sign, lines) => lines.map((text) => ({sign, text}));
   const runs = [];
-  for (let path = shortestEditPath(before, after); path; path = path.parent) {
+  for (let path = shortestEditPath(before, after, limit); path; path = path.parent) {
     const {x = 0, y = 0} = path.parent ?? {};
     runs.push(marked(" ", before.slice(path.sign === "-" ? x + 1 : x, path.x)));
     if (path.sign) runs.push(marked(path.sign, [path.sign === "-" ? before[x] : after[y]]));
   }
   return runs.length ? runs.reverse().flat() : [...marked("-", before), ...marked("+", after)];
+}
+
+/**
+ * Makes partners of the removed and the added lines between two unchanged ones, in their order.
+ * @param {DiffLine[]} lines
+ */
+function pairChangedLines(lines) {
+  /** @type {DiffLine[]} All have the same sign. */
+  let single = [];
+  for (const line of lines) {
+    if (line.sign === " ") single = [];
+    else if (!single.length || single[0].sign === line.sign) single.push(line);
+    else [line.partner, single[0].partner, single] = [single[0].text, line.text, single.slice(1, DIFF_LINES_SHOWN)];
+  }
+}
+
+/** @param {Bytes} text @param {number} at @returns {number} The start of the UTF-8 character at that offset. */
+function characterStart(text, at) {
+  let start = at;
+  while (start > 0 && at - start < 3 && (text.charCodeAt(start) & 0xc0) === 0x80) start--;
+  return start;
+}
+
+/**
+ * The unchanged and the changed parts of `text`, in turn.
+ * @param {Bytes} text @param {Bytes} partner @returns {Bytes[]}
+ */
+function changedParts(text, partner) {
+  const shorter = Math.min(text.length, partner.length);
+  let [start, tail] = [0, 0];
+  while (start < shorter && text[start] === partner[start]) start++;
+  start = characterStart(text, start);
+  while (start + tail < shorter && text.at(-1 - tail) === partner.at(-1 - tail)) tail++;
+  while (tail > 0 && (text.charCodeAt(text.length - tail) & 0xc0) === 0x80) tail--;
+  const [own, other] = [text, partner].map((each) => each.slice(start, each.length - tail).match(/[\w\x80-\xff]+|[^]/g) ?? []);
+  const parts = [text.slice(0, start)];
+  const words = diffLines(own, other, DIFF_WORD_EDITS_MAX).filter(({sign}) => sign !== "+");
+  for (const {sign, text: word} of [...words, {sign: " ", text: text.slice(text.length - tail)}]) {
+    if ((sign === " ") === (parts.length % 2 === 1)) parts[parts.length - 1] += word;
+    else parts.push(word);
+  }
+  return parts;
+}
+
+/**
+ * Marks what differs from `partner`, and shortens the rest, so that a long line cannot hide its change.
+ * @param {Bytes} text @param {Bytes} partner
+ */
+function markedLine(text, partner) {
+  const parts = changedParts(text, partner);
+  const options = {limit: Math.ceil(VALUE_BYTES_SHOWN / parts.length), multiline: true};
+  return parts.flatMap((part, i) => {
+    if (i % 2) return [make("mark", {}, displayBytes(part, options))];
+    if (part.length <= 3 * DIFF_CONTEXT_BYTES) return [displayBytes(part, options)];
+    const [from, to] = [DIFF_CONTEXT_BYTES, part.length - DIFF_CONTEXT_BYTES].map((at) => characterStart(part, at));
+    const skipped = make("span", {class: "escape"}, ` … ${countOf(to - from, "unchanged byte")} … `);
+    return [displayBytes(part.slice(0, from), options), skipped, displayBytes(part.slice(to), options)];
+  });
 }
 
 /**
@@ -100,6 +160,7 @@ function diffBlock(before, after, {raw}) {
   const decoded = [before, after].map((value) => raw ? value : indentJson(value) ?? decodeKubernetes(value) ?? value);
   const [old, current] = (decoded[0] === decoded[1] ? [before, after] : decoded).map((value) => value ? value.split("\n") : []);
   const lines = diffLines(old, current);
+  pairChangedLines(lines);
   /** @param {number} i */
   const nearChange = (i) => lines.slice(Math.max(0, i - DIFF_CONTEXT_LINES), i + DIFF_CONTEXT_LINES + 1).some(({sign}) => sign !== " ");
   const block = make("div", {class: "bytes value diff"});
@@ -111,10 +172,11 @@ function diffBlock(before, after, {raw}) {
       block.append(make("div", {class: "skipped"}, countOf(i - first, "unchanged line")));
       continue;
     }
-    const {sign, text} = lines[first];
+    const {sign, text, partner} = lines[first];
     const limit = sign === " " ? KEY_BYTES_SHOWN : VALUE_BYTES_SHOWN;
-    block.append(make({"-": "del", "+": "ins", " ": "div"}[sign], {}, displayBytes(text, {limit, multiline: true})));
-    bytes += Math.min(text.length, limit);
+    const content = partner === undefined ? [displayBytes(text, {limit, multiline: true})] : markedLine(text, partner);
+    const row = block.appendChild(make({"-": "del", "+": "ins", " ": "div"}[sign], {}, ...content));
+    bytes += row.textContent?.length ?? 0;
     i = first + 1;
   }
   if (i < lines.length) block.append(make("div", {class: "escape"}, `… ${countOf(lines.length - i, "more line")}`));

@@ -127,6 +127,7 @@ void HttpConnection::ReadHead() {
   response_ = {.head_only = parser_->is_head_method()};
   if (result == HttpParser::Result::kBad) return Reject(parser_->error_status());
   parser_->request().client = socket_->address();
+  parser_->request().certificate = socket_->CertificateUser();
   StartRequest();
 }
 

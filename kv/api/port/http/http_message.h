@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,13 +21,14 @@ struct HttpRequest {
   std::vector<std::pair<std::string, std::string>> query;    // In order, decoded.
   std::vector<std::pair<std::string, std::string>> headers;  // In order, names in lower case.
   bool keep_alive = true;
-  bool http_1_1 = true;           // False: HTTP/1.0, without chunked encoding.
-  bool expects_continue = false;  // Expect: 100-continue.
-  bool chunked = false;           // Transfer-Encoding: chunked.
-  std::size_t body_bytes = 0;     // Content-Length, unless chunked.
-  std::string client = {};        // The client's address.
-  bool websocket = false;         // The body arrives through HttpExchange::Read().
-  bool open_body = false;         // The rest of the body does.
+  bool http_1_1 = true;                         // False: HTTP/1.0, without chunked encoding.
+  bool expects_continue = false;                // Expect: 100-continue.
+  bool chunked = false;                         // Transfer-Encoding: chunked.
+  std::size_t body_bytes = 0;                   // Content-Length, unless chunked.
+  std::string client = {};                      // The client's address.
+  std::optional<std::string> certificate = {};  // Socket::CertificateUser().
+  bool websocket = false;                       // The body arrives through HttpExchange::Read().
+  bool open_body = false;                       // The rest of the body does.
 
   // The value of the first header with this lower-case name; empty if there is none.
   [[nodiscard]] std::string_view Header(std::string_view name) const;

@@ -84,7 +84,7 @@ struct Http2Port {
   const std::chrono::milliseconds keepalive_timeout = std::chrono::seconds(20);
   const std::chrono::milliseconds settings_timeout = std::chrono::seconds(10);
   // Whether new connections must wait for their handshake, because this member does not serve yet. A gRPC
-  // balancer then uses the other members (docs/adr/0007-requests-wait-for-a-leader.md).
+  // balancer then uses the other members (docs/internals/api.md).
   std::function<bool()> holds_handshakes = [] { return false; };
 
   std::atomic<std::size_t> memory_used{0};  // Updated once in a connection's turn.

@@ -112,7 +112,7 @@ Http2Connection::Http2Connection(Http2Loop& loop, AcceptedConnection accepted)
       limits_(socket_->has_tls() ? Clock::duration::zero() : loop.port.ping_interval_min),
       window_(loop.port.is_for_peers() ? ConnectionWindow::ForPeer() : ConnectionWindow()),
       close_at_(last_read_ + loop.port.settings_timeout) {
-  client_->common_name = socket_->CommonName();
+  client_->certificate = socket_->CertificateUser();
   ++loop.port.connections;
 }
 
@@ -196,8 +196,7 @@ void Http2Connection::OpenStream(StreamId id) {
     had_grpc_ = true;
     streams_.emplace(id, MakeGrpcStream(session_, id, head_, client_, loop_.receiver));
   } else {
-    const HttpStreamOrigin origin{
-        .loop = loop_.events, .address = client_->address, .serves_http = serves_http_};
+    const HttpStreamOrigin origin{.loop = loop_.events, .client = *client_, .serves_http = serves_http_};
     had_http_ = true;
     streams_.emplace(id, MakeHttpStream(session_, id, head_, origin));
   }

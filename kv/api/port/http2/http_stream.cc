@@ -18,7 +18,8 @@ class HttpStream final : public Http2Stream {
       : Http2Stream(session, id, head.bytes()),
         options_(session.port().http->options()),
         sink_(std::make_shared<Sink>(*this, origin.loop)) {
-    request_.client = origin.address;
+    request_.client = origin.client.address;
+    request_.certificate = origin.client.certificate;
     rejection_ = origin.serves_http ? ParseHead(head) : 404;
     SetTimeout(options_.body_deadline);
   }

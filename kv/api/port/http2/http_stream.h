@@ -11,7 +11,7 @@ namespace cairn::kv::api {
 
 struct HttpStreamOrigin {
   EventLoop& loop;
-  const std::string& address;
+  const ClientConnection& client;
   bool serves_http;  // Otherwise every path gets 404.
 };
 

@@ -388,8 +388,13 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
     LookupKey key{reinterpret_cast<std::uintptr_t>(lookup), names, address};
     if (const auto running = lookups_.find(key); running != lookups_.end()) return running->second;
     if (lookups_.size() >= kMaxLookups) return {};
-    return lookups_.emplace(std::move(key), std::async(std::launch::async, lookup, names, address))
-        .first->second;
+    std::packaged_task task(lookup);
+    std::shared_future<bool> result = task.get_future();
+    // Detached, because a lookup cannot be interrupted, and a stop must not wait for the name server.
+    Thread(Thread::kInheritedName, [run = std::move(task), names, address]() mutable {
+      run(names, address);
+    }).Detach();
+    return lookups_.emplace(std::move(key), std::move(result)).first->second;
   }
 
   void HandOver(const ListenAddress& listener, DetectedProtocol protocol,

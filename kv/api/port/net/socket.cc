@@ -146,10 +146,10 @@ void TlsStream::AppendCloseNotify(std::string& output) {
   if (SSL_shutdown(session_.get()) < 0) ERR_clear_error();
 }
 
-std::optional<std::string> TlsStream::CommonName() const {
+std::optional<std::string> TlsStream::CertificateUser() const {
   // A certificate is requested only where it is verified.
   const X509* const leaf = SSL_get0_peer_certificate(session_.get());
-  return leaf == nullptr ? std::nullopt : std::optional(tls::CommonNameOf(*leaf));
+  return leaf == nullptr ? std::nullopt : std::optional(tls::UserNameOf(*leaf));
 }
 
 bool TlsStream::IsStillTrusted(const std::string& address) {
@@ -273,8 +273,8 @@ void Socket::Close() {
   share_.reset();
 }
 
-std::optional<std::string> Socket::CommonName() const {
-  return has_tls() ? tls_->CommonName() : std::nullopt;
+std::optional<std::string> Socket::CertificateUser() const {
+  return has_tls() ? tls_->CertificateUser() : std::nullopt;
 }
 
 }  // namespace cairn::kv::api

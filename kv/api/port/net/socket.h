@@ -64,7 +64,7 @@ class Socket {
   [[nodiscard]] int descriptor() const { return descriptor_.get(); }
   [[nodiscard]] bool has_tls() const { return tls_ != nullptr; }
   [[nodiscard]] const std::string& address() const { return address_; }  // With the port, or "Unix socket".
-  [[nodiscard]] std::optional<std::string> CommonName() const;           // Of a verified certificate.
+  [[nodiscard]] std::optional<std::string> CertificateUser() const;      // Of a verified certificate.
 
  private:
   std::string_view SendSome(std::string_view bytes);  // Returns the rest.
@@ -121,7 +121,7 @@ class TlsStream {
   // Whether OpenSSL holds input that the socket will not signal.
   [[nodiscard]] bool has_buffered_input() const { return buffered_; }
   // Nullopt without a verified certificate.
-  [[nodiscard]] std::optional<std::string> CommonName() const;
+  [[nodiscard]] std::optional<std::string> CertificateUser() const;
   // Verifies the client again if the credentials were reloaded, and reports a failure under `address`.
   [[nodiscard]] bool IsStillTrusted(const std::string& address);
 

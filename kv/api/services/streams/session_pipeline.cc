@@ -68,6 +68,7 @@ struct Proposed {
   trace::Time began = {};
   bool traced = false;  // The last command of a message is traced for all.
   std::string key = {};
+  KeyAccesses audited_keys = {};
   SpaceAccount::Claim disk_claim = {};
 };
 
@@ -110,6 +111,14 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend) {
                    .request = txn.SerializeAsString()};
   }
   return absl::InvalidArgumentError("cairn: a pipeline takes puts, deletions and transactions");
+}
+
+KeyAccesses FindAuditedKeys(const AuditedKeys& audited, const Encoded& command) {
+  static const MethodIndex put = MethodNamed(services::kKv, "Put");
+  static const MethodIndex deletion = MethodNamed(services::kKv, "DeleteRange");
+  static const MethodIndex txn = MethodNamed(services::kKv, "Txn");
+  if (command.kind == CommandKind::kTxn) return audited.Find(txn, command.request);
+  return audited.Find(command.kind == CommandKind::kPut ? put : deletion, command.request);
 }
 
 // OK if the result is final, so that a retry would get the same one.
@@ -253,7 +262,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
              .began = began,
              .traced = traced,
              .key = std::string(
-                 FirstKeyIn(encoded->request, op.has_request_txn()).substr(0, kMaxQuotaPrefixBytes))});
+                 FirstKeyIn(encoded->request, op.has_request_txn()).substr(0, kMaxQuotaPrefixBytes)),
+             .audited_keys = FindAuditedKeys(backend.access.audited_keys(), *encoded)});
     if (fits) {
       pending().back().request.disk_claim = std::move(claim);
       call_.poller().raft().Propose(
@@ -286,6 +296,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   void OnArrival(Pending& entry) override {
     entry.request.disk_claim = {};
     CountLoad(entry.request, *entry.result);
+    Audit(entry.request, *entry.result);
     if (entry.request.traced) Trace(entry.request, *entry.result);
     if (!entry.result->ok()) return;
     auto& result = static_cast<KvResult&>(***entry.result);
@@ -298,6 +309,18 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
       call_.backend().response_memory.files().CountShortage();
       entry.result = errors::TooManyRequests();
     }
+  }
+
+  void Audit(const Proposed& command, const Result& result) {
+    if (!result.ok())
+      return call_.Audit({.result = ToEtcdError(result.status()), .keys = command.audited_keys});
+    const auto& applied = static_cast<const KvResult&>(**result);
+    if (applied.status.ok() && command.audited_keys.empty()) return;
+    AuditRecord record{.result = applied.status, .first_key = command.key, .keys = command.audited_keys};
+    if (applied.status.ok()) record.revision = applied.revision;
+    if (applied.status.ok() && command.field == ResponseOp::kResponseTxnFieldNumber)
+      record.succeeded = TxnSucceeded(applied.body);
+    call_.Audit(std::move(record));
   }
 
   void CountLoad(const Proposed& command, const Result& result) {
@@ -345,7 +368,6 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
         return call_.Finish(in_doubt);
       }
       auto& result = static_cast<KvResult&>(***front().result);
-      call_.RecordDenial(result.status, front().request.key);
       call_.backend().CountForQuota(front().request.key, result.status);
       revision = std::max(revision, result.revision);
       responses.Message(kResultsField, EncodeCommandResult(result, front().request.field));

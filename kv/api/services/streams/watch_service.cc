@@ -47,6 +47,7 @@ class WatchDriver final : public StreamDriver, private Completion {
     if (!ParseMessage(message, *request)) {
       return call_.Finish(MalformedRequest("WatchRequest"));
     }
+    AuditIfPermitted(message.view);
     stream_->Handle(*request);
     call_.load().Add({.requests = 1, .received_bytes = message.view.size()});
     if (!writing_) Pump();
@@ -139,11 +140,22 @@ class WatchDriver final : public StreamDriver, private Completion {
     if (!std::exchange(reconnecting_, true)) stream_->QueueResumePoints();
   }
 
-  // Clients compare the reason with the text of a Go error.
-  absl::Status Authorize(const KeyRange& range) {
-    absl::Status status = call_.backend().access.Check(
+  absl::Status CheckRead(const KeyRange& range) {
+    return call_.backend().access.Check(
         call_.caller(), AccessLevel::kPerWatch,
         [&range](const auth::Rights& rights) { return rights.Allows(auth::Access::kRead, range); });
+  }
+
+  // Authorize() records a denial.
+  void AuditIfPermitted(std::string_view request) {
+    const KeyAccesses keys = call_.backend().access.audited_keys().Find(call_.method(), request);
+    if (!keys.empty() && CheckRead(KeyRange::FromRequest(keys[0].key, keys[0].range_end)).ok())
+      call_.Audit({.keys = keys, .revision = call_.backend().deps.reader.current_revision()});
+  }
+
+  // Clients compare the reason with the text of a Go error.
+  absl::Status Authorize(const KeyRange& range) {
+    absl::Status status = CheckRead(range);
     if (status.ok()) {
       had_user_ = true;
       return status;
@@ -152,7 +164,7 @@ class WatchDriver final : public StreamDriver, private Completion {
       reconnecting_ = discard_responses_ = true;
       return status;
     }
-    call_.RecordDenial(status, range.begin);
+    call_.Audit({.result = status, .first_key = range.begin});
     return {status.code(),
             fmt::format("rpc error: code = {} desc = {}", kCodeNames[static_cast<std::size_t>(status.code())],
                         MessageOf(status))};

@@ -212,8 +212,10 @@ absl::StatusOr<std::string> ServiceUrl(const AwsConfig& config, const std::strin
     return absl::InvalidArgumentError("the AWS region must be a name such as eu-west-1");
   std::string url = EndpointOverride(config, service);
   if (url.empty()) {
-    return fmt::format("https://{}{}{}.{}.amazonaws.com{}", service,
-                       config.Enabled("use_fips_endpoint") ? "-fips" : "",
+    // In GovCloud, the ordinary endpoint of STS is its FIPS endpoint.
+    const bool fips =
+        config.Enabled("use_fips_endpoint") && !(service == "sts" && region.starts_with("us-gov-"));
+    return fmt::format("https://{}{}{}.{}.amazonaws.com{}", service, fips ? "-fips" : "",
                        service == "s3" && config.Enabled("use_dualstack_endpoint") ? ".dualstack" : "",
                        region, region.starts_with("cn-") ? ".cn" : "");
   }

@@ -71,6 +71,7 @@ absl::Status AwsError::ToStatus(const std::string& token) const {
                                  message.empty() ? "" : ": ", message);
   if (!token.empty()) absl::StrReplaceAll({{token, "(token)"}}, &text);
   std::ranges::replace_if(text, [](char each) { return each < ' ' || each > '~'; }, '?');
+  if (code == "InvalidObjectState") return ColdObjectError(text.substr(0, 500));
   return {CodeOf(*this), text.substr(0, 500)};
 }
 
@@ -78,7 +79,9 @@ std::optional<AwsError> ErrorIn(const HttpClientResponse& response, std::string_
   const bool success = response.status / 100 == 2;
   if (success && root.empty()) return std::nullopt;
   const pugi::xml_document document = ParseXml(response.body);
-  if (success && document.document_element().name() == root) return std::nullopt;
+  // rclone leaves out the suffix of some roots.
+  const std::string name = document.document_element().name();
+  if (success && (name == root || name + "Result" == root)) return std::nullopt;
   const pugi::xml_node node = document.child("Error") ? document.child("Error")
                                                       : document.first_element_by_path("ErrorResponse/Error");
   AwsError error{.status = response.status,
@@ -133,8 +136,9 @@ absl::StatusOr<ObjectRange> ParseRange(HttpClientResponse response, std::uint64_
   const std::uint64_t end = offset + response.body.size();
   ObjectRange range{
       .bytes = std::move(response.body), .object_bytes = end, .version = ValueOf(response.headers, "etag")};
-  if (response.status == 200 && offset == 0) return range;
+  // rclone sends a range with the status 200.
   const std::string header = ValueOf(response.headers, "content-range");
+  if (response.status == 200 && offset == 0 && header.empty()) return range;
   const std::string expected = fmt::format("bytes {}-{}/", offset, end - 1);
   if (end == 0 && header.ends_with("/0")) return range;
   if (header.starts_with(expected) && absl::SimpleAtoi(header.substr(expected.size()), &range.object_bytes) &&

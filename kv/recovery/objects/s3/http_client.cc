@@ -2,6 +2,7 @@
 
 #include <absl/strings/ascii.h>
 #include <curl/curl.h>
+#include <dlfcn.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -17,17 +18,47 @@ namespace {
 
 constexpr std::size_t kLargestResponseBytes = 16 << 20;
 
+// libcurl is loaded on first use, because loading its dependencies would slow every cairnctl command.
+struct CurlLibrary {
+  void* const library = ::dlopen("libcurl.so.4", RTLD_NOW);
+  const std::string error =
+      library == nullptr ? ::dlerror() : "";  // NOLINT(concurrency-mt-unsafe): per thread.
+#define CAIRN_CURL_FUNCTION(name)       \
+  decltype(&::curl_##name) const name = \
+      reinterpret_cast<decltype(&::curl_##name)>(::dlsym(library, "curl_" #name))
+  CAIRN_CURL_FUNCTION(global_init);
+  CAIRN_CURL_FUNCTION(version_info);
+  CAIRN_CURL_FUNCTION(slist_append);
+  CAIRN_CURL_FUNCTION(slist_free_all);
+  CAIRN_CURL_FUNCTION(easy_init);
+  CAIRN_CURL_FUNCTION(easy_cleanup);
+  CAIRN_CURL_FUNCTION(easy_reset);
+  CAIRN_CURL_FUNCTION(easy_setopt);
+  CAIRN_CURL_FUNCTION(easy_getinfo);
+  CAIRN_CURL_FUNCTION(easy_perform);
+  CAIRN_CURL_FUNCTION(easy_nextheader);
+  CAIRN_CURL_FUNCTION(easy_strerror);
+#undef CAIRN_CURL_FUNCTION
+  const bool started =
+      library != nullptr && easy_nextheader != nullptr && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+};
+
+const CurlLibrary& Curl() {
+  static const auto* const curl = new CurlLibrary();  // Threads may use it during exit.
+  return *curl;
+}
+
 void SetTrust(CURL* curl, const std::string& ca_file) {
   if (!ca_file.empty()) {
-    curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
-    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
+    Curl().easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
+    Curl().easy_setopt(curl, CURLOPT_CAPATH, nullptr);
     return;
   }
   // The tarball takes Debian's libcurl to systems that keep their certificates elsewhere.
-  for (const char* path : {curl_version_info(CURLVERSION_NOW)->cainfo, "/etc/pki/tls/certs/ca-bundle.crt",
+  for (const char* path : {Curl().version_info(CURLVERSION_NOW)->cainfo, "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/ca-bundle.pem"}) {
     if (path == nullptr || ::access(path, R_OK) != 0) continue;
-    curl_easy_setopt(curl, CURLOPT_CAINFO, path);
+    Curl().easy_setopt(curl, CURLOPT_CAINFO, path);
     return;
   }
 }
@@ -52,32 +83,32 @@ class CurlTransfer {
   }
   CurlTransfer(const CurlTransfer&) = delete;
   ~CurlTransfer() {
-    curl_easy_reset(curl_);
-    curl_slist_free_all(headers_);
+    Curl().easy_reset(curl_);
+    Curl().slist_free_all(headers_);
   }
 
   absl::StatusOr<HttpClientResponse> Run(const HttpClientRequest& request) {
     for (const auto& [name, value] : request.headers) {
       if (HasControlCharacter(value))
         return absl::InvalidArgumentError("the value for " + name + " has a line break or control character");
-      headers_ = curl_slist_append(headers_, fmt::format("{}: {}", name, value).c_str());
+      headers_ = Curl().slist_append(headers_, fmt::format("{}: {}", name, value).c_str());
     }
     Describe(request);
     if (request.probe) DescribeProbe(*request.probe, request.url);
-    const CURLcode code = curl_easy_perform(curl_);
+    const CURLcode code = Curl().easy_perform(curl_);
     if (code != CURLE_OK && !(request.probe && code == CURLE_WRITE_ERROR)) return Failure(code);
-    curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &response_.status);
+    Curl().easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &response_.status);
     long version = 0;
-    curl_easy_getinfo(curl_, CURLINFO_HTTP_VERSION, &version);
+    Curl().easy_getinfo(curl_, CURLINFO_HTTP_VERSION, &version);
     response_.http2 = version == CURL_HTTP_VERSION_2_0;
     for (curl_header* each = nullptr;
-         (each = curl_easy_nextheader(curl_, CURLH_HEADER, -1, each)) != nullptr;)
+         (each = Curl().easy_nextheader(curl_, CURLH_HEADER, -1, each)) != nullptr;)
       response_.headers[absl::AsciiStrToLower(each->name)] = each->value;
     return std::move(response_);
   }
 
  private:
-  void Set(CURLoption option, auto value) { curl_easy_setopt(curl_, option, value); }
+  void Set(CURLoption option, auto value) { Curl().easy_setopt(curl_, option, value); }
 
   void Describe(const HttpClientRequest& request) {
     Set(CURLOPT_URL, request.url.c_str());
@@ -118,7 +149,7 @@ class CurlTransfer {
   }
 
   absl::Status Failure(CURLcode code) const {
-    const std::string text = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
+    const std::string text = error_[0] != '\0' ? error_.data() : Curl().easy_strerror(code);
     switch (code) {
       case CURLE_ABORTED_BY_CALLBACK:
         if (client_.PastFinalDeadline()) return absl::CancelledError("cancelled");
@@ -149,7 +180,7 @@ class CurlTransfer {
     const auto now = std::chrono::steady_clock::now();
     if (std::exchange(transfer.bytes_, received + sent) != received + sent) transfer.progressed_ = now;
     if (curl_off_t lookup = 0; transfer.awaits_lookup_) {
-      curl_easy_getinfo(transfer.curl_, CURLINFO_NAMELOOKUP_TIME_T, &lookup);
+      Curl().easy_getinfo(transfer.curl_, CURLINFO_NAMELOOKUP_TIME_T, &lookup);
       transfer.awaits_lookup_ = lookup == 0;
       transfer.progressed_ = now;
     }
@@ -170,14 +201,11 @@ class CurlTransfer {
 
 }  // namespace
 
-HttpClient::HttpClient(absl::Duration timeout) : timeout_(timeout) {
-  [[maybe_unused]] static const CURLcode kStarted =
-      curl_global_init(CURL_GLOBAL_DEFAULT);  // Send() reports a failure.
-}
+HttpClient::HttpClient(absl::Duration timeout) : timeout_(timeout) {}
 
 HttpClient::Handle HttpClient::TakeHandle() {
   const absl::MutexLock lock(&mu_);
-  if (idle_.empty()) return {curl_easy_init(), curl_easy_cleanup};
+  if (idle_.empty()) return {Curl().easy_init(), Curl().easy_cleanup};
   Handle handle = std::move(idle_.back());
   idle_.pop_back();
   return handle;
@@ -185,6 +213,7 @@ HttpClient::Handle HttpClient::TakeHandle() {
 
 absl::StatusOr<HttpClientResponse> HttpClient::Send(const HttpClientRequest& request) {
   if (PastFinalDeadline()) return absl::CancelledError("cancelled");
+  if (!Curl().started) return absl::InternalError("libcurl 7.88 or later could not start. " + Curl().error);
   Handle handle = TakeHandle();
   if (handle == nullptr) return absl::InternalError("libcurl could not start");
   absl::StatusOr<HttpClientResponse> response =

@@ -245,7 +245,6 @@ class Pages {
     CAIRN_ASSIGN_OR_RETURN(const HttpClientResponse response, client_.Send(request_));
     CAIRN_ASSIGN_OR_RETURN(Listing listing, ParseListing(response.body));
     more_ = !listing.next.empty();
-    request_.query.erase("start-after");
     for (const auto& [name, value] : listing.next) request_.query[name] = value;
     return listing;
   }
@@ -276,21 +275,21 @@ class BucketStore final : public ObjectStore {
     });
   }
 
-  absl::StatusOr<ObjectPage> List(const std::string& prefix, const std::string& after) override {
-    Strings query = {{"list-type", "2"}, {"prefix", root_ + prefix}};
-    if (after > prefix) query["start-after"] = root_ + after;
-    ObjectPage page;
-    for (Pages pages(client_, query, "ListBucketResult"); pages.more() && page.objects.empty();
-         page.more = pages.more()) {
+  // Only the server's tokens continue a listing, because rclone lists by time and may repeat objects.
+  absl::StatusOr<std::vector<ObjectInfo>> ListAll(const std::string& prefix) override {
+    std::vector<ObjectInfo> all;
+    for (Pages pages(client_, {{"list-type", "2"}, {"prefix", root_ + prefix}}, "ListBucketResult");
+         pages.more();) {
       CAIRN_ASSIGN_OR_RETURN(Listing listing, pages.Next());
       for (ObjectInfo& each : listing.objects) {
         if (!each.name.starts_with(root_ + prefix)) continue;
         each.name.erase(0, root_.size());
-        if (each.name > after && IsObjectName(each.name)) page.objects.push_back(std::move(each));
+        if (IsObjectName(each.name)) all.push_back(std::move(each));
       }
     }
-    std::ranges::sort(page.objects, {}, &ObjectInfo::name);
-    return page;
+    std::ranges::sort(all, {}, &ObjectInfo::name);
+    all.erase(std::ranges::unique(all, {}, &ObjectInfo::name).begin(), all.end());
+    return all;
   }
 
   absl::StatusOr<std::vector<std::string>> ListFolders(const std::string& folder) override {
@@ -326,8 +325,10 @@ class BucketStore final : public ObjectStore {
   absl::Status DiscardUnfinished(const std::string& folder, absl::Time before) override {
     for (Pages pages(client_, {{"prefix", root_ + folder}, {"uploads", ""}}, "ListMultipartUploadsResult");
          pages.more();) {
-      CAIRN_ASSIGN_OR_RETURN(const Listing listing, pages.Next());
-      for (const UnfinishedUpload& each : listing.uploads) {
+      const absl::StatusOr<Listing> listing = pages.Next();
+      // rclone answers NoSuchUpload instead of an empty list.
+      if (!listing.ok()) return absl::IsAborted(listing.status()) ? absl::OkStatus() : listing.status();
+      for (const UnfinishedUpload& each : listing->uploads) {
         // Without an ID, the request could delete the object.
         if (each.started < before && each.key.starts_with(root_ + folder) && !each.id.empty())
           CAIRN_RETURN_IF_ERROR(AbortUpload(client_, each.key, each.id));

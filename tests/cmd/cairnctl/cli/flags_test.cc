@@ -237,8 +237,8 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "endpoint health", .names = {"cluster"}},
       {.path = "endpoint hashkv", .names = {"cluster", "rev"}},
       {.path = "move-leader", .names = {}},
-      {.path = "snapshot save", .names = {"consistency"}},
-      {.path = "snapshot status", .names = {}},
+      {.path = "snapshot save", .names = {"archive-key-file", "consistency"}},
+      {.path = "snapshot status", .names = {"archive-key-file"}},
       {.path = "snapshot restore",  // The archive and the moment are ours.
        .names = {"archive", "archive-history", "archive-key-file", "bump-revision", "data-dir",
                  "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token", "mark-compacted",

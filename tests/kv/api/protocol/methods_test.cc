@@ -11,6 +11,7 @@
 #include "cairn/history.pb.h"
 #include "cairn/members.pb.h"
 #include "cairn/session.pb.h"
+#include "cairn/tokens.pb.h"
 #include "cairn/usage.pb.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/v3election.pb.h"
@@ -30,7 +31,7 @@ std::set<std::string> DefinedMethods() {
         cairn::v1::PrefixSizesRequest::descriptor()->file(),
         grpc::health::v1::HealthCheckRequest::descriptor()->file(),
         cairn::v1::ReplaceRequest::descriptor()->file(), cairn::v1::DiagnoseRequest::descriptor()->file(),
-        cairn::v1::MigrationRequest::descriptor()->file(),
+        cairn::v1::MigrationRequest::descriptor()->file(), cairn::v1::LogoutRequest::descriptor()->file(),
         cairn::v1::OpenSessionRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       for (int m = 0; m < file->service(s)->method_count(); ++m) {

@@ -231,11 +231,12 @@ TEST_F(Migration, AnInterruptedExportLeavesNothing) {
   std::filesystem::create_directory(Path("out"));
   for (const std::string_view last : {"unpacking", "writing", "computing"}) {
     int calls = 0;
-    const auto result =
-        etcd::ExportBackup(Path("backup"), Path("out/db"), [&](std::string_view step, auto, auto) {
-          EXPECT_FALSE(std::filesystem::exists(Path("out/db")));
-          return ++calls > 2 && step.starts_with(last) ? absl::CancelledError("") : absl::OkStatus();
-        });
+    const Progress progress = [&](std::string_view step, auto, auto) {
+      EXPECT_FALSE(std::filesystem::exists(Path("out/db")));
+      return ++calls > 2 && step.starts_with(last) ? absl::CancelledError("") : absl::OkStatus();
+    };
+    auto backup = etcd::BackupFile::Open(Path("backup"), {}, recovery::BackupDigest::kRequired, progress);
+    const auto result = etcd::ExportBackup(backup.value(), Path("out/db"), progress);
     EXPECT_TRUE(absl::IsCancelled(result.status())) << result.status();
     EXPECT_TRUE(std::filesystem::is_empty(Path("out"))) << last;
   }

@@ -1,5 +1,5 @@
-// Generates the input for the measurements in docs/from-etcd/migration.md: random values, put to random keys
-// out of half as many as there are revisions.
+// Generates the input for the measurements in docs/reference/performance.md: random values, put to random
+// keys out of half as many as there are revisions.
 #include <absl/strings/numbers.h>
 #include <fmt/format.h>
 

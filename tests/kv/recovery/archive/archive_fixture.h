@@ -81,7 +81,7 @@ class Archive : public ::testing::Test {
       run.SetFirstBase(*first);
       run.Step().IgnoreError();
     }
-    return CleanUp(objects_, *run.stored(), inventory, &recent_);
+    return CleanUp(objects_, *run.stored(), inventory, &recent_, run.is_write_once());
   }
 
   // A put through a member whose clock is off by `error`.

@@ -92,5 +92,55 @@ TEST_F(Archive, SurvivesADamagedBaseAndManifest) {
   EXPECT_HAS(CheckBasePresent(objects_, *run_.stored()).ToString(), "truncated");
 }
 
+TEST_F(Archive, AWriteOnceDestinationGetsFewManifests) {
+  objects_.SetFault([this](std::string_view operation, const std::string& name) {
+    const bool changes = operation == "commit" || operation == "delete";
+    return changes && objects_.Contents().contains(name) ? absl::PermissionDeniedError("locked")
+                                                         : absl::OkStatus();
+  });
+  for (int i = 0; i < 8; ++i) {
+    a_.store.Put("k", "0");
+    now_ += 3000;
+    run_.Step().IgnoreError();
+  }
+  ASSERT_TRUE(run_.is_write_once());
+  TakeBase(a_, run_);
+  const std::size_t before = objects_.ListAll(std::string(kManifestFolder))->size();
+  std::string state;
+  for (int i = 0; i < 400; ++i) state = PutAndUpload(std::to_string(i));  // 20 minutes.
+  EXPECT_EQ(objects_.ListAll(std::string(kManifestFolder))->size(), before + 1);
+  EXPECT_EQ(Clean(run_, 10'000), absl::OkStatus());
+  EXPECT_EQ(Restored(), state);
+}
+
+TEST_F(Archive, ColdBasesExpire) {
+  TakeBase(a_, run_);
+  PutAndUpload("1");
+  TakeBase(a_, run_);
+  Step(run_, 40);
+  objects_.SetFault([](std::string_view operation, const std::string& name) {
+    return operation == "read" && name.ends_with(".db") ? ColdObjectError("cold") : absl::OkStatus();
+  });
+  EXPECT_EQ(Clean(run_), absl::OkStatus());
+  EXPECT_EQ(Bases().size(), 1U);
+}
+
+TEST_F(Archive, AColdHistoryNeedsAChoiceAndHindersNoOther) {
+  TakeBase(a_, run_);
+  ArchivedMember later(Clock());
+  later.members->members[0].incarnation = raft::Incarnation{99};
+  Uploader warm = Lead(later);
+  later.store.Put("later", "1");
+  TakeBase(later, warm);
+  const std::string cold = fmt::format("{:016x}", run_.stored()->history());
+  objects_.SetFault([&cold](std::string_view operation, const std::string& name) {
+    const bool is_cold = operation == "read" && name.find(cold) != std::string::npos;
+    return is_cold ? ColdObjectError("it is frozen") : absl::OkStatus();
+  });
+  EXPECT_HAS(Restored(), cold + ": in cold storage");
+  EXPECT_HAS(Restored({}, &run_), "it is frozen");
+  EXPECT_EQ(Restored({}, &warm), KeysAndLeases(later.store));
+}
+
 }  // namespace
 }  // namespace cairn::kv::recovery::archive

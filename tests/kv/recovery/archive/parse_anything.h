@@ -21,7 +21,8 @@ inline bool ParseAnything(std::string_view bytes) {
       SegmentRange::Parse(1, bytes).has_value() || ParseBaseName(1, bytes) || ParseHistoryId(bytes);
   for (const std::string& object : {std::string(bytes), FrameOf(bytes)}) {
     if (auto manifest = DecodeManifest(object); manifest.ok()) {
-      accepted = !Catalog{.histories = {*manifest}, .superseded = {}, .problems = {}}.Describe().empty();
+      accepted =
+          !Catalog{.histories = {*manifest}, .superseded = {}, .problems = {}, .cold = {}}.Describe().empty();
       for (const pb::Span& span : manifest->spans()) {
         const Target end{.manifest = &*manifest, .span = &span, .revision = Revision{span.end().revision()}};
         CAIRN_ASSERT(BasesFor(end).empty() == span.bases().empty(), "a span's end has no base");

@@ -117,7 +117,7 @@ class SimulatedCluster {
     if (manifest == nullptr) return;
     auto inventory = TakeInventory(objects_, manifest->history());
     if (!inventory.ok()) return;
-    CleanUp(objects_, *manifest, *inventory, &recent_).IgnoreError();
+    CleanUp(objects_, *manifest, *inventory, &recent_, uploader_->is_write_once()).IgnoreError();
     const auto first = FindNewFirstBase(objects_, *manifest, kRetention, *inventory).value_or(std::nullopt);
     if (first) uploader_->SetFirstBase(*first);
   }
@@ -193,6 +193,8 @@ class FaultyDestination {
  public:
   explicit FaultyDestination(Rng& rng) : rng_(rng) {
     objects.SetFault([this](std::string_view operation, const std::string& name) {
+      if (write_once && !setting_ && operation == "commit" && objects.Contents().contains(name))
+        return absl::PermissionDeniedError("the object is locked");
       return percent_ == 0 ? absl::OkStatus() : Inject(operation, name);
     });
   }
@@ -200,7 +202,9 @@ class FaultyDestination {
   void SetFailureRate(std::uint64_t percent) { percent_ = percent; }
 
   void DeliverDelayed() {
-    for (const auto& [name, bytes] : std::exchange(delayed_, {})) Set(name, bytes);
+    for (const auto& [name, bytes] : std::exchange(delayed_, {})) {
+      if (!write_once || !objects.Contents().contains(name)) Set(name, bytes);
+    }
   }
 
   // Deletes or damages one object whose name has `part`.
@@ -222,6 +226,7 @@ class FaultyDestination {
   }
 
   MemoryObjects objects;
+  bool write_once = false;
   bool has_damage = false;  // A listing does not show it.
 
  private:
@@ -238,13 +243,16 @@ class FaultyDestination {
   // No bytes stand for no object.
   void Set(const std::string& name, const std::string& bytes) {
     const std::uint64_t percent = std::exchange(percent_, 0);
+    setting_ = true;
     const absl::Status status = bytes.empty() ? objects.Delete(name) : objects.Put(name, bytes);
+    setting_ = false;
     CAIRN_ASSERT(status.ok(), "{}", status.ToString());
     percent_ = percent;
   }
 
   Rng& rng_;
   std::uint64_t percent_ = 0;
+  bool setting_ = false;
   std::string replaced_;
   std::vector<std::pair<std::string, std::string>> delayed_;
 };

@@ -233,6 +233,22 @@ TEST_P(ArchiveSimulation, EveryMomentIsExactOrRejectedAndNoneExpiresEarly) {
   CheckOldBasesExpired();
 }
 
+TEST_P(ArchiveSimulation, AWriteOnceDestinationHasEveryChange) {
+  destination_.write_once = true;
+  RunFor(60);
+  for (int round = 0; round < 8 && !HasFailure(); ++round) {
+    BreakDestination();
+    RunFor(60);
+    const Revision acknowledged = cluster_.reader().current_revision();
+    RunFor(20, /*cleanups=*/false);
+    ASSERT_NO_FATAL_FAILURE(CheckNothingWasDeleted());
+    ASSERT_GE(EndOf(catalog_.histories[0]).revision(), acknowledged.value());
+    EXPECT_EQ(coverage_.problems.size() + catalog_.problems.size(), 0U);
+    CheckMoments();
+  }
+  EXPECT_GT(times_restored_, times_held_ / 4) << "too many times are rejected";
+}
+
 INSTANTIATE_TEST_SUITE_P(MoreSeeds, ArchiveSimulation, stress::SeedRange(0, 4));
 // These once restored a wrong state next to a short clock period.
 INSTANTIATE_TEST_SUITE_P(Regressions, ArchiveSimulation, ::testing::Values(14U, 91U));

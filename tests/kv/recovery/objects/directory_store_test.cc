@@ -27,8 +27,8 @@ class DirectoryObjects : public ::testing::Test, files::Observer {
     return hook_ ? hook_(operation, path) : absl::OkStatus();
   }
 
-  std::vector<std::string> Names(const std::string& prefix = "", const std::string& after = "") {
-    const std::vector<ObjectInfo> all = store_->ListAll(prefix, after).value();
+  std::vector<std::string> Names(const std::string& prefix = "") {
+    const std::vector<ObjectInfo> all = store_->ListAll(prefix).value();
     std::vector<std::string> names;
     for (const ObjectInfo& each : all) names.push_back(each.name);
     return names;
@@ -50,10 +50,9 @@ class DirectoryObjects : public ::testing::Test, files::Observer {
 TEST_F(DirectoryObjects, ListsInByteOrderAcrossFoldersAndPages) {
   for (const char* name : {"a/b", "a-b/c", "a0"}) ASSERT_TRUE(store_->Put(name, "").ok());
   EXPECT_THAT(Names(), ElementsAre("a-b/c", "a/b", "a0"));
-  EXPECT_THAT(Names("a", "a/a"), ElementsAre("a/b", "a0"));
+  EXPECT_THAT(Names("a/"), ElementsAre("a/b"));
   for (int i = 0; i < 5001; ++i)
     std::filesystem::create_hard_link(root_ + "/a0", fmt::format("{}/a/{}", root_, i));
-  EXPECT_TRUE(store_->List("", "")->more);
   EXPECT_EQ(Names().size(), 5004U);
 }
 
@@ -121,9 +120,9 @@ TEST_F(DirectoryObjects, TimesOutOnAHungMountAndDropsTheLateWrite) {
   };
   store_ = OpenObjectStore({.url = root_, .timeout = absl::Milliseconds(100)}).value();
   EXPECT_THAT(store_->Put("o", "v").ToString(), HasSubstr("has not responded"));
-  EXPECT_TRUE(absl::IsDeadlineExceeded(store_->List("", "").status()));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(store_->ListAll("").status()));
   released.Notify();
-  while (!store_->List("", "").ok()) std::this_thread::yield();
+  while (!store_->ListAll("").ok()) std::this_thread::yield();
   EXPECT_TRUE(std::filesystem::is_empty(root_));
 }
 

@@ -10,7 +10,7 @@
 
 namespace cairn::kv::recovery {
 
-// An ObjectStore in memory. Its pages and pieces are small, so that tests cross their boundaries.
+// An ObjectStore in memory. Its pieces are small, so that tests cross their boundaries.
 class MemoryObjects final : public ObjectStore {
  public:
   // Runs before "write", "append", "commit", "read", "list" and "delete", and fails them with its error.
@@ -39,16 +39,14 @@ class MemoryObjects final : public ObjectStore {
     return std::make_unique<Reader>(objects_[name]);
   }
 
-  absl::StatusOr<ObjectPage> List(const std::string& prefix, const std::string& after) override {
+  absl::StatusOr<std::vector<ObjectInfo>> ListAll(const std::string& prefix) override {
     CAIRN_RETURN_IF_ERROR(Inject("list", prefix));
     const std::scoped_lock lock(mu_);
-    ObjectPage page;
-    for (auto each = objects_.upper_bound(after); each != objects_.end() && !page.more; ++each) {
-      if (!each->first.starts_with(prefix)) continue;
-      page.more = page.objects.size() == 3;
-      if (!page.more) page.objects.push_back({.name = each->first, .stored_bytes = each->second.size()});
+    std::vector<ObjectInfo> all;
+    for (const auto& [name, bytes] : objects_) {
+      if (name.starts_with(prefix)) all.push_back({.name = name, .stored_bytes = bytes.size()});
     }
-    return page;
+    return all;
   }
 
   absl::StatusOr<std::vector<std::string>> ListFolders(const std::string& folder) override {

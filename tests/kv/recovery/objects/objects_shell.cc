@@ -31,7 +31,7 @@ absl::Status CallStore(ObjectStore& store, const std::vector<std::string>& call,
     CAIRN_ASSIGN_OR_RETURN(result, store.ListFolders(name));
     return absl::OkStatus();
   }
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, store.ListAll(name, call.at(2)));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, store.ListAll(name));
   for (const ObjectInfo& each : objects) result.push_back(each.name);
   return absl::OkStatus();
 }

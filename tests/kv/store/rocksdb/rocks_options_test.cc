@@ -14,7 +14,7 @@
 namespace cairn::kv::test {
 namespace {
 
-// There it would be rewritten with the next table that has deletions (ADR 20).
+// There it would be rewritten with the next table that has deletions.
 TEST(RocksOptions, NoTableOfRevisionsWaitsAtLevelZeroForOthers) {
   const TempDirectory directory;
   const RocksHooks hooks;

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "kv/telemetry/diagnosis/reports.h"
+#include "kv/telemetry/diagnosis/tolerance.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -31,8 +33,11 @@ cairn::v1::DiagnoseResponse Diagnosed(const std::vector<std::string>& changes,
 std::string FindingsWith(const std::string& first, const std::string& second = "") {
   const auto cluster = Diagnosed({first, second});
   std::string found;
-  for (const auto& finding : cluster.findings())
-    found.append(finding.severity()).append(" ").append(finding.check()).append(";");
+  for (const auto& finding : cluster.findings()) {
+    // Two voters would add this note to every result.
+    if (finding.cause() != "Two voters survive no failure")
+      found.append(finding.severity()).append(" ").append(finding.check()).append(";");
+  }
   return found;
 }
 
@@ -184,6 +189,78 @@ TEST(Rules, SelfManagementIsComparedWithTheDeclaredSize) {
   EXPECT_EQ(FindingsWith(managed + "details {declared_size: 3}", managed),
             "warning size-differs;note two-voters;");
   EXPECT_EQ(FindingsWith(managed), "warning self-management-off;note two-voters;");
+}
+
+// As Diagnosed(), with a stream between every two members but those in `cut`, such as "12".
+cairn::v1::DiagnoseResponse Connected(std::vector<std::string> changes, std::string_view cut = "") {
+  for (std::size_t from = 1; from <= changes.size(); ++from) {
+    for (std::size_t to = 1; to <= changes.size(); ++to) {
+      const bool is_cut = cut.find(fmt::format("{}{}", std::min(from, to), std::max(from, to))) != cut.npos;
+      if (from != to)
+        changes[from - 1] += fmt::format(" details {{links {{to: {} stream: {}}}}}", to, !is_cut);
+    }
+  }
+  return Diagnosed(changes);
+}
+
+std::string AgainstStopping(const cairn::v1::DiagnoseResponse& cluster, int id) {
+  return JoinText(ObstaclesToStopping(cluster.members(), {&cluster.members(id - 1)}), " ");
+}
+
+TEST(Tolerance, CountsVotersOnly) {
+  EXPECT_EQ(Connected({""}).failure_tolerance(), 0U);
+  EXPECT_EQ(Connected({"", "", "voter: false"}).failure_tolerance(), 0U);
+  EXPECT_EQ(Connected({"", "", "", ""}).failure_tolerance(), 1U);
+  EXPECT_EQ(Connected({"", "", "", "", ""}).failure_tolerance(), 2U);
+  EXPECT_EQ(AgainstStopping(Connected({"", "", "voter: false"}), 3), "");
+  EXPECT_EQ(Connected({"", ""}).findings(0).check(), "two-voters");
+}
+
+TEST(Tolerance, AVoterThatCannotCommitDoesNotCount) {
+  for (const auto& [change, reason] : std::vector<std::pair<std::string, std::string>>{
+           {"details {disk_stalled: true}", "3 has a stalled disk."},
+           {"details {corruption: 'x'}", "3 has damaged or different data."},
+           {"status {raftAppliedIndex: 101 errors: 'memberID:3 low on disk space '}",
+            "3 is low on disk space."},
+           {"status {leader: 0}", "3 knows no leader."},
+           {"status {raftAppliedIndex: 99}", "3 is behind."}}) {
+    const auto cluster = Connected({"details {earlier_commit: 100}", "", change});
+    EXPECT_EQ(cluster.failure_tolerance(), 0U) << change;
+    EXPECT_THAT(AgainstStopping(cluster, 1), testing::EndsWith(reason));
+    EXPECT_EQ(AgainstStopping(cluster, 3), "");
+  }
+}
+
+TEST(Tolerance, TheOthersNeedLinksBetweenThem) {
+  const auto cluster = Connected({"", "", ""}, "23");
+  EXPECT_EQ(cluster.failure_tolerance(), 0U);
+  EXPECT_THAT(AgainstStopping(cluster, 1), testing::EndsWith("2 and 3 have no Raft stream."));
+  EXPECT_EQ(AgainstStopping(cluster, 2), "");
+  EXPECT_EQ(Connected({"", "", "", "", ""}, "12 13").failure_tolerance(), 1U);
+}
+
+TEST(Rules, OnlyAnExposedMemberIsHeldToTheChecklist) {
+  const std::string kept = "details {backups {} exposure {}} ";
+  const std::string open = kept + "details {exposure {unverified_client_listeners: 'https://h:1'}} ";
+  EXPECT_EQ(FindingsWith(open), "warning open-store;");
+  EXPECT_EQ(FindingsWith(open + "details {exposure {auth_enabled: true}}"), "");
+  EXPECT_EQ(FindingsWith(kept + "details {exposure {auth_enabled: true unverified_peer_listeners: 'p'}}"),
+            "warning open-peer-port;");
+  EXPECT_EQ(FindingsWith("details {exposure {seconds_since_scrape: 900}}",
+                         "details {exposure {seconds_since_scrape: 900}}"),
+            "note no-authentication;note no-backups;note no-monitoring;");
+}
+
+TEST(Rules, AuditLogsMustWorkAndAgree) {
+  EXPECT_EQ(FindingsWith("details {audit {problem: 'full'}}"), "warning audit-failing;");
+  EXPECT_EQ(FindingsWith("details {audit {prefixes: ''}}", "details {audit {}}"), "warning audit-mismatch;");
+  EXPECT_EQ(FindingsWith("details {audit {prefixes: 'a'}}", "details {audit {prefixes: 'a'}}"), "");
+}
+
+TEST(Rules, AShortCertificateIsReportedLate) {
+  EXPECT_EQ(FindingsWith("details {certificates {seconds_left: 901 warning_seconds: 900}}"), "");
+  EXPECT_EQ(FindingsWith("details {certificates {seconds_left: 899 warning_seconds: 900}}"),
+            "warning certificate-expiry;");
 }
 
 }  // namespace

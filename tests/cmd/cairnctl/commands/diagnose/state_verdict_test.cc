@@ -58,7 +58,7 @@ TEST(StateVerdict, AMissingValueIsNotEqual) {
   EXPECT_FALSE(CompareStates({whole, {.endpoint = "b", .hash = 2}}).equal);
   EXPECT_FALSE(CompareStates({whole, {.endpoint = "b", .digest = 1}}).equal);
   EXPECT_FALSE(CompareStates({whole, {.endpoint = "b"}}).damaged);
-  EXPECT_TRUE(CompareStates({whole, {.endpoint = "b", .digest = 1, .learner = true}}).equal);
+  EXPECT_TRUE(CompareStates({whole, {.endpoint = "b", .digest = 1, .digest_only = true}}).equal);
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ class SnapshotFileTest : public testing::Test {
 
   // In pieces that do not end where anything else does.
   absl::Status Save(const std::string& bytes) const {
-    const auto file = SnapshotFileWriter::Create(path_);
+    const auto file = SnapshotFileWriter::Create(path_, std::nullopt);
     if (!file.ok()) return file.status();
     for (std::size_t at = 0; at < bytes.size(); at += 33'333) {
       if (absl::Status status = (*file)->Append(bytes.substr(at, 33'333)); !status.ok()) return status;
@@ -67,7 +67,7 @@ TEST_F(SnapshotFileTest, AFailedDownloadKeepsTheOldFile) {
 
 TEST_F(SnapshotFileTest, AnOverlappingDownloadIsRejected) {
   std::ofstream(path_ + ".part") << "left by a killed run";
-  const auto first = SnapshotFileWriter::Create(path_);
+  const auto first = SnapshotFileWriter::Create(path_, std::nullopt);
   ASSERT_TRUE(first.ok()) << first.status();
   ASSERT_TRUE((*first)->Append(Whole(2 << 20)).ok());
   EXPECT_TRUE(absl::IsAborted(Save(Whole(512))));

@@ -33,6 +33,13 @@ std::string UrlOf(const std::string& bucket, const Strings& environment, const S
   return BucketUrl(config, bucket, ConfiguredRegion(config)).value_or("rejected");
 }
 
+TEST(AwsEndpoints, StsInGovCloudHasNoSeparateFipsHost) {
+  const AwsConfig config{.environment = {{"AWS_USE_FIPS_ENDPOINT", "true"}}, .profile = {}};
+  EXPECT_EQ(*ServiceUrl(config, "sts", "us-gov-west-1"), "https://sts.us-gov-west-1.amazonaws.com");
+  EXPECT_EQ(*ServiceUrl(config, "s3", "us-gov-west-1"), "https://s3-fips.us-gov-west-1.amazonaws.com");
+  EXPECT_EQ(*ServiceUrl(config, "sts", "us-east-1"), "https://sts-fips.us-east-1.amazonaws.com");
+}
+
 TEST(AwsEndpoints, FollowTheRegionAndTheBucketName) {
   EXPECT_EQ(UrlOf("b", {}), "https://b.s3.us-east-1.amazonaws.com");
   EXPECT_EQ(UrlOf("b.c", {}, {{"region", "cn-north-1"}}), "https://s3.cn-north-1.amazonaws.com.cn/b.c");

@@ -1,0 +1,62 @@
+"""The production checklist, run from its page on the hosts of hosts.py. Skipped without promtool."""
+
+import json
+import shutil
+import unittest
+
+import hosts
+from cluster import wait_for
+from doctor import CAUSED_BY_LOAD
+from procedures import Procedures, blocks_by_heading
+from programs import run
+
+
+@unittest.skipUnless(shutil.which("promtool"), "needs promtool")
+class ProductionChecklist(Procedures):
+    def test_from_bare_hosts_to_no_finding(self):
+        self.sections = blocks_by_heading(["getting-started/production.md"])
+        self.unread = set(self.sections)
+        first = self.members[0]
+        [keys], [settings, export, finish] = self.blocks("Create the keys"), self.blocks("Start the members")
+        self.run_block(keys)
+        self.run_everywhere(settings)
+        wait_for(lambda: all(host.state()[0] == "active" for host in self.members), self.logs, hosts.SECONDS)
+        self.export(export)
+        self.run_everywhere(finish)
+
+        for block in self.blocks("Give each client its rights"):
+            self.run_block(block)
+        wait_for(lambda: any('"user":"web"' in line and '"key":"/app/secrets/token"' in line for host in self.members
+                             for line in host.journal().splitlines()), self.logs)
+        self.assertFalse(any("hunter2" in host.journal() for host in self.members))
+
+        [backup] = self.blocks("Check the backups")
+        self.run_block(backup)
+        wait_for(lambda: len(list(self.directory.glob("shared/scheduled/*.db"))) == 3, self.logs, hosts.SECONDS)
+        for file in (first.work / "cairn.db", *self.directory.glob("shared/scheduled/*.db")):
+            self.assertTrue(file.read_bytes().startswith(b"CAIRNXC1"), file)
+
+        revoke, install, attempt = self.blocks("Revoke a certificate")
+        self.run_block(revoke)
+        self.assertNotIn("revoked", first.attempt(attempt.script)[1])
+        self.run_everywhere(install)
+        wait_for(lambda: all(host.journal().count("reloaded the TLS files") >= 2 for host in self.members), self.logs)
+        self.assertRegex(first.attempt(attempt.script)[1], "Error: .*revoked")
+
+        [alerts] = self.blocks("Load the alerts")
+        self.run_block(alerts.replace("/usr/share/cairn", str(hosts.DEPLOY)))
+        run("promtool", "check", "config", first.work / "prometheus.yml")
+        self.assertIn("cairn_failure_tolerance", first.run(
+            "curl -sSf --cacert certs/ca.crt --cert certs/prometheus.crt --key certs/prometheus.key "
+            "https://n1.example:2379/metrics"))
+
+        [doctor] = self.blocks("Examine the cluster")
+        findings = {each["check"] for each in json.loads(first.attempt(doctor.script.rstrip() + " -w json")[1])["findings"]}
+        self.assertLessEqual(findings, CAUSED_BY_LOAD)
+        if not findings:
+            self.run_block(doctor)
+        self.assertEqual(self.unread, set(), "sections whose commands were not run")
+
+
+if __name__ == "__main__":
+    hosts.main()
