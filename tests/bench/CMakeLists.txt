@@ -4,6 +4,9 @@ if(CAIRN_FUSE)
   cairn_binary(network_disk SOURCES network_disk.cc DEPS cairn_base absl::strings ${CAIRN_FUSE})
 endif()
 
+# ./dev bench --operations
+cairn_binary(client_caller SOURCES client_caller.cc DEPS cairn_client PCH grpc)
+
 # ./dev bench --micro
 cairn_binary(cairn_micro_bench
   SOURCES micro/core_step.cc micro/log_append.cc micro/main.cc micro/measured.cc micro/peer_codec.cc micro/state_machine.cc

@@ -19,7 +19,7 @@ import time
 from publish_pages import Results, write_pages
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-HELPERS = ("cairnctl", "cairn-bench", "network_disk", "make_etcd_snapshot")
+HELPERS = ("cairnctl", "cairn-bench", "network_disk", "make_etcd_snapshot", "client_caller")
 # Unlike --quick, these keep the full warm-up, without which a flood would begin after the load that it is to disturb.
 NO_TRIALS = dict.fromkeys(("rounds", "kubernetes_rounds", "node_lease_seconds", "low_rate_rounds", "secure_rounds",
                            "neighbor_rounds", "expiring_leases", "session_turns", "many_keys", "most_keys", "failovers"), 0)
@@ -56,11 +56,12 @@ def plan(folder: pathlib.Path, etcds: dict[str, pathlib.Path]) -> list[Part]:
         compare("sustained", 620, "--quick", sustained_put_seconds=300),
         *(steady(disk, 620, 2, f"--disk={disk} --parts=5", f"{lean} --rate=5000 --duration=60") for disk in ("gp3", "p10")),
         steady("gp3-large", 260, 2, "--disk=gp3 --parts=5", f"{lean} --rate=500 --value-size=10000 --duration=24"),
-        steady("gp3-low-latency", 330, 3, "--disk=gp3 --rounds=3", f"{lean} --max-p99=10 --duration=4"),
         steady("low-latency", 330, 3, "--rounds=3", f"{lean} --max-p99=10 --duration=4"),
         steady("many-watchers", 340, 3, "--rounds=5", "--watchers=10000 --channels=8 --rate=10 --duration=20"),
         steady("frequent-events", 80, 3, "--rounds=5", "--watchers=100 --channels=8 --rate=500 --duration=4"),
         steady("threads", 35, 1, "--parts=5", "--lean --channels=3 --clients=1024 --duration=6"),
+        *(script(name, 150, "operations.py", f"--cairn={cairnd}", f"--etcd={etcds['new']}", *switches)
+          for name, *switches in (("operations",), ("operations-secure", "--secure"))),
         compare("failover", 120, failovers=15),
         *(compare(f"short-{etcd}", 300, "--quick", etcd=etcd, rounds=5) for etcd in etcds),
         *(compare(f"tls-{etcd}", 110, etcd=etcd, duration=1.5, kubernetes_rounds=3, low_rate_rounds=5) for etcd in etcds),
@@ -142,7 +143,9 @@ def measure(part: Part, folder: pathlib.Path) -> None:
     steal = 100 * (stolen_seconds() - stolen) / seconds
     save(folder / f"{part.name}.json", {"command": part.command, "seconds": seconds, "steal": steal, "failures": failures,
                                         "report": report, "text": "" if report else output})
-    lines = [f"{goal['label']}: {goal['ratio_text']}" for goal in report["goals"]] if report else output.splitlines()
+    figures = [f"{load['name']}; {row['label']}: cairn {row['cairn']}, etcd {row['etcd']}, ratio {row['ratio']}"
+               for load in report.get("loads", []) for row in load["figures"]]
+    lines = figures if report else output.splitlines()
     print(*lines, *(f"Warning: {text}" for text in report.get("warnings", [])), *(f"FAILED: {text}" for text in failures),
           f"Steal time: {steal:.1f} %", sep="\n", flush=True)
 
@@ -168,6 +171,7 @@ def main() -> None:
         prepare(folder, describe(options.cairn, etcds),
                 {"cairnd": options.cairn} | {name: ROOT / "build/release/bin" / name for name in HELPERS})
         os.environ.update(CAIRN_BIN=str(folder / "bin"), ETCD_BIN=str(options.etcd.parent))  # For migration_cost.py.
+        os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"  # For operations.py, which forks only to execute programs.
         for name in options.only or Results(folder).not_passed(parts):
             measure(parts[name], folder)
     results = Results(folder)

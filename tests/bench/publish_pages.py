@@ -158,18 +158,18 @@ class Comparison:
 
 SUSTAINED = Row("Puts per second, sustained for five minutes with compaction", "sustained",
                 "Sustained puts with compaction, each tenth")
-LOW_LATENCY = Row("Highest rate of puts with a p99 latency under 10 ms, on a modelled network disk", "gp3-low-latency", STEADY)
 MANY_WATCHERS = Row("p99 watch latency, 10,000 watchers at 10 puts/s", "many-watchers", STEADY, "p99_ms")
 KILLED = Row("Failover: from killing the leader to the next acknowledged write, median", "failover",
              "First write after the leader was killed", "p50_ms")
-FROZEN = Row("The same with a leader that is frozen by SIGSTOP", "failover", "First write after the leader was frozen", "p50_ms")
-ON_GP3 = Row("p99 latency of 5,000 puts/s on that disk", "gp3", STEADY, "p99_ms")
+FROZEN = Row("The same with a frozen leader; the election timeouts are 300 and 1,000 ms", "failover",
+             "First write after the leader was frozen", "p50_ms")
+ON_GP3 = Row("p99 latency of 5,000 puts/s on a modelled network disk", "gp3", STEADY, "p99_ms")
 PEAK_PUTS = Row("Puts per second, lean client, 1,024 in flight", "short", "Puts, 1,024 in flight")
 PEAK_GETS = Row("Linearizable gets per second, lean client, 1,024 in flight", "short", "Linearizable gets, 1,024 in flight")
 PUTS = Row("Puts per second", "short", "Puts, 256 clients")
 MIX = Row("[Kubernetes mix](benchmarking.md#the-kubernetes-mix) over TLS, operations per second", "tls",
           "Kubernetes mix over TLS, 256 clients")
-LOW_RATE = Row("Server CPU for [each of 200 puts a second](../adr/0040-peer-port.md), mutual TLS", "tls",
+LOW_RATE = Row("Server CPU for [each of 200 puts a second](../internals/raft.md#the-transport), mutual TLS", "tls",
                "200 puts a second over TLS", "server_cpu_us")
 MEMORY = Row("Memory without file-backed pages, one member with a million keys", "many-keys",
              "Puts of many new keys, 256 clients", "memory_mb", ONE)
@@ -178,7 +178,7 @@ RESTART = Row("Restart of that member, to the first linearizable read", "many-ke
 BESIDE_SMALL = Row("p99 latency of 50 puts/s beside [another client's](../operating/sizing.md#fairness) 8,000 small puts",
                    "neighbors", "50 puts a second beside 8,000 small puts", "p99_ms")
 BESIDE_LARGE = Row("The same beside 512 puts of 200 KB", "neighbors", "50 puts a second beside 512 puts of 200 KB", "p99_ms")
-HEADLINE = (SUSTAINED, LOW_LATENCY, ON_GP3, MANY_WATCHERS, KILLED, FROZEN)
+HEADLINE = (SUSTAINED, ON_GP3, MANY_WATCHERS, KILLED, FROZEN)
 COMPARED = (
     PEAK_PUTS, PEAK_GETS, PUTS,
     Row("Linearizable gets per second", "short", "Linearizable gets, 256 clients"),
@@ -223,6 +223,13 @@ def thread_rows(results: Results) -> Iterator[Sequence[str]]:
             yield label, MISSING, MISSING
         else:
             yield label, f"{number(statistics.mean(micros))} µs", number(round(1e6 / statistics.mean(micros), -4))
+
+
+def operation_rows(results: Results) -> Iterator[Sequence[str]]:
+    for label, part in (("Without TLS", "operations"), ("With mutual TLS and a login", "operations-secure")):
+        found = re.search(r"(\d+ of \d+) rows take at most half .*, and (\d+) take more .*; the worst is (.*), with (\S+)\.",
+                          results.parts.get(part, {}).get("text", ""))
+        yield label, *((found[1], found[2], f"{found[3]}: {found[4]}") if found else [MISSING] * 3)
 
 
 def own_rows(results: Results) -> Iterator[Sequence[str]]:
@@ -327,6 +334,8 @@ def regions(results: Results) -> dict[str, str]:
         "threads": table(("Thread", "CPU for each put", "Puts per second that fill one core"), thread_rows(results)),
         "migration": table(("Operation", "Time, and peak memory of a member"), migration_rows(results)),
         "restore": table(("Operation", "Time, and peak memory of `cairnctl`"), restore_rows(results)),
+        "operations": table(("Setup", "Rows at half of etcd's time or less", "Rows slower than etcd", "Worst row, cairn ÷ etcd"),
+                            operation_rows(results)),
         "own": table(plain, own_rows(results)),
         "sustained": table(("Measure", "cairn", f"etcd {setup['etcd-new']}"), sustained_rows(results)),
         "large-store": table(plain, large_store_rows(results)),

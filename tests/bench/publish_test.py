@@ -94,10 +94,15 @@ class Publish(unittest.TestCase):
     def test_only_failed_and_missing_parts_remain(self):
         measure(Part("hung", 0, ["echo", 'hung {"seconds of the slowest put": 2.5}']), self.folder)
         measure(Part("idle", 0, ["false"]), self.folder)
-        measure(Part("failover", 0, ["echo", json.dumps({"goals": [], "failed_trials": ["no leader"]})]), self.folder)
+        measure(Part("failover", 0, ["echo", json.dumps({"failed_trials": ["no leader"]})]), self.folder)
         prepare(self.folder, SETUP, {})
         self.assertEqual(Results(self.folder).not_passed(["hung", "idle", "failover", "wiped"]), ["idle", "failover", "wiped"])
         self.assertIn("The slowest put takes 2.5 s", self.render())
+
+    def test_the_operations_are_counted_with_their_worst_row(self):
+        summary = "7 of 9 rows take at most half of etcd's time, and 1 take more than etcd; the worst is CLI put, 1 MB, with 1.2."
+        measure(Part("operations", 0, ["echo", summary]), self.folder)
+        self.assertIn("| Without TLS | 7 of 9 | 1 | CLI put, 1 MB: 1.2 |", self.render())
 
     def test_another_program_does_not_resume(self):
         self.assertRaisesRegex(ValueError, "differ in sha256", prepare, self.folder, {**SETUP, "sha256": "2"}, {})

@@ -120,7 +120,7 @@ def main():
     for number in range(options.rounds):
         for name, program in servers[::-1 if number % 2 else 1]:
             results[f"{name}, three nodes"] += measure_new_cluster(options, program)
-    print(json.dumps({"goals": [], "rounds": {"Puts": results}}))
+    print(json.dumps({"rounds": {"Puts": results}}))
 
 
 if __name__ == "__main__":
