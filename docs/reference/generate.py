@@ -51,14 +51,10 @@ def configuration(cairnd: str) -> str:
 
 
 def cli(cairnctl: str) -> str:
-    listing, options = help_of(cairnctl).split("\nCOMMANDS:\n")[1].split("\nOPTIONS:\n")
-    commands = re.findall(r"^\t(.+?)  +(.+)$", listing, re.MULTILINE)
-    index = [[f"[`{name}`](#{name.replace(' ', '-')})", summary] for name, summary in commands]
-    parts = ["## Global options\n", verbatim("OPTIONS:\n" + options), "## Commands\n", table(["Command", "Summary"], index)]
-    for name, _ in commands:
-        text = help_of(cairnctl, *name.split()).split("\nGLOBAL OPTIONS:")[0]
-        parts += [f"### {name}\n", verbatim(text[text.index("USAGE:"):])]
-    return "\n".join(parts)
+    listing = help_of(cairnctl).split("\nCOMMANDS:\n")[1].split("\nOPTIONS:\n")[0]
+    groups = [[heading, ", ".join(f"`{name}`" for name in re.findall(r"^\t(.+?)  ", lines, re.MULTILINE))]
+              for heading, lines in re.findall(r"^(\w.*):\n((?:\t.*\n)+)", listing, re.MULTILINE)]
+    return "\n".join(["## Commands\n", table(["Subject", "Commands"], groups)])
 
 
 def reserve_port(stack: contextlib.ExitStack) -> int:
