@@ -180,8 +180,8 @@ class FileObjectWriter final : public ObjectWriter {
 
  private:
   absl::Status Flush(bool last) {
-    std::string bytes;
-    bytes.swap(buffer_);  // GCC 12 reports a false overflow in std::exchange().
+    std::string bytes = buffer_;  // GCC 12 reports a false overflow if it is moved or swapped.
+    buffer_.clear();
     return AsDestinationError(calls_.Call(&PendingFile::Write, file_, std::move(bytes), last));
   }
 
