@@ -77,6 +77,14 @@ class DoctorFaultsTest(DoctorCase):
         self.proxies.rejected = set()
         self.expect(first, [])
 
+    def test_slow_new_connections_are_no_partition(self):
+        first, _, _ = self.start_with_proxies()
+        self.proxies.accept_delay = 2
+        finding, = self.expect(first, ["slow-connection"])
+        self.assertIn("Raft stream is up", finding["evidence"])
+        self.proxies.accept_delay = 0
+        self.expect(first, [])
+
     def test_bytes_dropped_in_one_direction_and_lag(self):
         first, second, third = self.start_with_proxies()
         self.proxies.dropped = {(first, third), (second, third)}

@@ -85,12 +85,14 @@ diagnosis::Reports EmptyReports(const Backend& backend) {
   return reports;
 }
 
-// Sets the version or the error of each peer, and returns those that respond. The connections are new: the
-// Raft stream says nothing about the direction in which it was not opened.
-std::vector<PeerTarget> ProbePeers(const Backend& backend, PeerCaller& caller, diagnosis::Reports& reports) {
+// Sets the version or the error of each peer, adds its link to `own`, and returns those that respond. The
+// connections are new: the Raft stream says nothing about the direction in which it was not opened.
+std::vector<PeerTarget> ProbePeers(const Backend& backend, PeerCaller& caller, diagnosis::Reports& reports,
+                                   cairn::v1::MemberDetails& own) {
   std::vector<PeerTarget> targets;
   for (const auto& report : reports) {
     if (report.member().id() == backend.deps.identity.member_id) continue;
+    own.add_links()->set_to(report.member().id());
     for (const std::string& url : report.member().peerurls())
       targets.push_back({.member = report.member().id(), .url = url});
   }
@@ -113,6 +115,9 @@ std::vector<PeerTarget> ProbePeers(const Backend& backend, PeerCaller& caller, d
               target.url, std::string(MessageOf(result.status())), probe_deadline))
         *report.mutable_presented_certificate() = *certificate;
     }
+    auto& link = *std::ranges::find(*own.mutable_links(), target.member, &cairn::v1::MemberDetails::Link::to);
+    link.set_error(report.error());
+    link.set_timed_out(absl::IsDeadlineExceeded(result.status()));
   }
   return reached;
 }
@@ -212,16 +217,10 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(const Principal
   diagnosis::Reports& reports = *response.mutable_members();
   reports = EmptyReports(backend_);
   PeerCaller caller(backend_.options.peer_credentials);
-  const std::vector<PeerTarget> peers = ProbePeers(backend_, caller, reports);
   auto& own = ReportFor(reports, backend_.deps.identity.member_id);
   auto& details = *own.mutable_details();
   details = listeners_;
-  for (const auto& report : reports) {
-    if (&report == &own) continue;
-    auto& link = *details.add_links();
-    link.set_to(report.member().id());
-    link.set_error(report.error());
-  }
+  const std::vector<PeerTarget> peers = ProbePeers(backend_, caller, reports, details);
   DescribeState(backend_, details);
   *own.mutable_version() = DescribeVersion(backend_);
   *own.mutable_status() = DescribeStatus(backend_);

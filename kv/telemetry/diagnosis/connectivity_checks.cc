@@ -111,7 +111,15 @@ void CheckLinks(const MemberReport& a, const MemberReport& b, const Commands& co
   const bool no_stream = lacks_stream(forward) || lacks_stream(back);
   const std::string from = DisplayName(a);
   const std::string to = DisplayName(b);
-  if (fails(forward)) {
+  if (fails(forward) && !no_stream && forward->timed_out() && (!fails(back) || back->timed_out())) {
+    out.push_back({.check = "slow-connection",
+                   .members = {from, to},
+                   .cause = fmt::format("{} and {} replicate, but a new connection timed out", from, to),
+                   .summary = "Members replicate, but new connections between them time out",
+                   .evidence = fmt::format("{} to {}. Their Raft stream is up.", from, forward->error()),
+                   .advice = "Check the CPU of both members, and that no firewall drops new connections.",
+                   .command = commands.Ctl("member list -w table")});
+  } else if (fails(forward)) {
     const bool one_way = back != nullptr && !fails(back);
     out.push_back(
         {.check = one_way ? "one-way-partition" : "partition",
