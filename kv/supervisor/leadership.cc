@@ -31,6 +31,10 @@ bool Helps(LeaveReason reason, const Situation& situation, const HealthPolicy& h
   using enum LeaveReason;
   if (reason == kStopping || reason == kCorrupt || reason == kLacksFollowFlag) return true;
   if (reason == kSurplus) return std::ranges::count(staying, id) > 0;
+  const v1::PeerReport* const peer = situation.view.ConnectedReport(id);
+  const bool reaches_etcd = peer != nullptr && peer->reaches_etcd();
+  if (reason == kCutOffFromEtcd) return reaches_etcd;
+  if (reason != kStalled && situation.facts.reaches_etcd == true && !reaches_etcd) return false;
   const v1::HealthReport* const report = health.ReportOf(situation.view, id);
   if (report == nullptr || !IsInSync(situation.facts.cluster(), id)) return false;
   if (reason != kStalled && CountCutOff(situation, id) > 0) return false;
@@ -48,6 +52,8 @@ bool Applies(LeaveReason reason, const Step& step, const HealthPolicy& health, b
       return has_reports && is_degraded && !health.is_starved();
     case LeaveReason::kLacksFollowFlag:
       return step.facts.lacks_follow_flag;
+    case LeaveReason::kCutOffFromEtcd:
+      return step.facts.reaches_etcd == false;
     case LeaveReason::kSurplus:
       return true;  // A leader that is not surplus has no candidates for this reason.
     case LeaveReason::kStarved:
@@ -91,6 +97,8 @@ const char* TransferTextOf(LeaveReason reason) {
       return "transferring leadership because the data is corrupt";
     case LeaveReason::kLacksFollowFlag:
       return "transferring leadership, because this member lacks --follow-etcd";
+    case LeaveReason::kCutOffFromEtcd:
+      return "transferring leadership to a member that reaches the followed etcd";
     case LeaveReason::kSurplus:
       return "transferring leadership, because this member is surplus";
     case LeaveReason::kFollowerMoved:
@@ -134,8 +142,8 @@ void Leadership::Run(const Step& step, HealthPolicy& health, bool has_reports,
                      std::span<const raft::NodeId> staying, bool has_moved_follower) {
   using enum LeaveReason;
   if (!step.facts.raft.is_leader() || step.facts.is_stopping) return;
-  for (const LeaveReason reason :
-       {kCorrupt, kStalled, kLacksFollowFlag, kSurplus, kStarved, kFollowerMoved, kPriority}) {
+  for (const LeaveReason reason : {kCorrupt, kStalled, kLacksFollowFlag, kCutOffFromEtcd, kSurplus, kStarved,
+                                   kFollowerMoved, kPriority}) {
     if (reason == kFollowerMoved && !has_moved_follower) continue;
     if (!Applies(reason, step, health, has_reports)) continue;
     const std::optional<raft::NodeId> successor = ChooseSuccessor(reason, step, health, staying);

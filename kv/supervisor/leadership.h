@@ -15,6 +15,7 @@ enum class LeaveReason : std::uint8_t {
   kCorrupt,
   kStalled,
   kLacksFollowFlag,
+  kCutOffFromEtcd,
   kSurplus,
   kStarved,
   kFollowerMoved,

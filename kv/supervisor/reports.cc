@@ -69,6 +69,7 @@ v1::PeerReport ReportOf(const Situation& situation, v1::HealthReport health) {
   report.set_acknowledged(facts.acknowledged().value());
   report.set_quarantined(facts.is_corrupt);
   report.set_lacks_follow_flag(facts.lacks_follow_flag);
+  report.set_reaches_etcd(facts.reaches_etcd == true);
   report.set_token_checksum(options.token_checksum);
   report.set_secret_fingerprint(facts.secret_fingerprint);
   for (const std::string& mount_point : options.mount_points) report.add_mount_points(mount_point);

@@ -47,7 +47,8 @@ struct Facts {
   bool is_corrupt = false;
   bool is_stopping = false;
   bool lacks_follow_flag = false;
-  bool may_manage = true;  // No takeover from etcd is in progress.
+  std::optional<bool> reaches_etcd = {};  // The one that it follows. Empty: there is none, or it is in doubt.
+  bool may_manage = true;                 // No takeover from etcd is in progress.
   std::uint64_t store_bytes = 0;
   std::uint32_t secret_fingerprint = 0;
   std::string secret_error = {};

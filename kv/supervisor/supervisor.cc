@@ -315,6 +315,7 @@ void Supervisor::Announce(const Step& step) {
   const Announced announced{.streams = facts.streams,
                             .is_corrupt = facts.is_corrupt,
                             .lacks_follow_flag = facts.lacks_follow_flag,
+                            .reaches_etcd = facts.reaches_etcd == true,
                             .secret_fingerprint = facts.secret_fingerprint,
                             .acknowledged = tells_progress ? facts.acknowledged() : announced_.acknowledged};
   if (std::exchange(announced_, announced) != announced) announced_at_ = facts.now;

@@ -78,6 +78,7 @@ class Supervisor {
     PeerView::Streams streams = {};
     bool is_corrupt = false;
     bool lacks_follow_flag = false;
+    bool reaches_etcd = false;
     std::uint32_t secret_fingerprint = 0;
     raft::Index acknowledged = {};
 

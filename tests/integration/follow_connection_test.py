@@ -99,6 +99,20 @@ class FollowConnection(unittest.TestCase):
         self.follow(relay.flag, *self.login_flags)
         login(self.node, "root").Put(key=b"k")
 
+    def test_a_leader_that_alone_cannot_reach_etcd_hands_over(self):
+        etcd = self.enterContext(Cluster(ETCD, 1))
+        cluster = Cluster(cairnd_from_environment(), 3)
+        relays = {node: self.enterContext(EtcdRelay(etcd.nodes[0])) for node in cluster.nodes}
+        for node, relay in relays.items():
+            node.extra.append(relay.flag)
+        leader = self.enterContext(cluster).leader()
+        follower = Rpc(next(node for node in cluster.nodes if node is not leader).client)
+        follower.Put(key=b"k", value=b"1")
+        relays[leader].server.stop(0)
+        Rpc(etcd.nodes[0].client).Put(key=b"k", value=b"2")
+        wait_for(lambda: follower.Range(key=b"k", serializable=True).kvs[0].value == b"2", "the copy of the put")
+        self.assertIsNot(cluster.leader(), leader)
+
     def test_renews_leases_through_etcds_proxy(self):
         etcd = self.enterContext(Cluster(ETCD, 1))
         proxy = etcd.new_node("proxy")

@@ -38,7 +38,7 @@ class EtcdTakeover final : public Takeover {
     using enum api::BackgroundJob;
     using enum Pace;
     using State = const FollowState&;
-    Repeat("cairn-follow", kCopyKeys, kPrompt, OnLeader([this](State) { return changes_.Run(); }));
+    Repeat("cairn-follow", kCopyKeys, kPrompt, OnLeader([this](State) { return CopyKeys(); }));
     Repeat("cairn-cutover", kCutover, kPrompt, OnLeader([this](State) { return cutover_.Run(); }));
     Repeat("cairn-mirror", kCopyUsers, kPolling, OnLeader([this](State) { return auth_.Sync(); }));
     Repeat("cairn-mirror", kCopyPasswords, kPolling,
@@ -67,6 +67,12 @@ class EtcdTakeover final : public Takeover {
     return std::max<std::int64_t>(0, source_.highest_seen().value() - local_.revision().value());
   }
 
+  [[nodiscard]] std::optional<bool> reaches_etcd() const override {
+    if (HasTakenOver(local_.state().phase)) return std::nullopt;
+    const absl::MutexLock lock(&mu_);
+    return reaches_etcd_;
+  }
+
   void Describe(cairn::v1::MemberDetails& details) const override {
     const FollowState state = local_.state();
     if (HasTakenOver(state.phase)) return;
@@ -86,6 +92,7 @@ class EtcdTakeover final : public Takeover {
 
   // Longer than a call to etcd and the pause before its retry, so that a lasting error is always visible.
   static constexpr std::chrono::seconds kTroubleLifetime{8};
+  static constexpr int kProbesUntilCutOff = 2;  // One also fails when a member of etcd restarts.
 
   Job OnLeader(Job job) {
     return [this, job = std::move(job)](const FollowState& state) {
@@ -129,6 +136,13 @@ class EtcdTakeover final : public Takeover {
     return transient ? absl::Milliseconds(50) : absl::Seconds(2);
   }
 
+  absl::Status CopyKeys() {
+    absl::Status status = changes_.Run();
+    const absl::MutexLock lock(&mu_);
+    if (!status.ok() && failed_probes_ >= kProbesUntilCutOff) reaches_etcd_ = false;
+    return status;
+  }
+
   // Also keeps the connection open and finds a dead one: etcd rejects pings while no call is in flight.
   absl::Status Probe() {
     CAIRN_RETURN_IF_ERROR(connection_->ReloadTls());
@@ -138,6 +152,9 @@ class EtcdTakeover final : public Takeover {
       status = source_.Header().status();
     const absl::MutexLock lock(&mu_);
     source_error_ = status.ok() ? "" : EscapeInvalidUtf8(DescribeError(status));
+    failed_probes_ = status.ok() ? 0 : failed_probes_ + 1;
+    if (status.ok() || reaches_etcd_ == true)
+      reaches_etcd_ = status.ok() ? std::optional(true) : std::nullopt;
     return status;
   }
 
@@ -188,6 +205,8 @@ class EtcdTakeover final : public Takeover {
 
   mutable absl::Mutex mu_;
   std::string source_error_ ABSL_GUARDED_BY(mu_);
+  int failed_probes_ ABSL_GUARDED_BY(mu_) = 0;  // In a row.
+  std::optional<bool> reaches_etcd_ ABSL_GUARDED_BY(mu_);
   std::string trouble_ ABSL_GUARDED_BY(mu_);
   Clock::time_point trouble_since_ ABSL_GUARDED_BY(mu_);
   Clock::time_point trouble_until_ ABSL_GUARDED_BY(mu_);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/admin/metric_families.h"
@@ -36,6 +37,8 @@ class Takeover {
   // Fails if the cluster has data of its own.
   [[nodiscard]] virtual absl::Status CheckUsable() const = 0;
   [[nodiscard]] virtual std::int64_t lag_revisions() const = 0;
+  // False only once the leader's copying has failed too: a probe also times out behind a download.
+  [[nodiscard]] virtual std::optional<bool> reaches_etcd() const = 0;
   virtual void Describe(cairn::v1::MemberDetails& details) const = 0;
 };
 

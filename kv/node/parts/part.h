@@ -73,6 +73,7 @@ struct PartContext {
   JobTracker& jobs;  // Of the main thread.
   raft::RunId run;
   raft::Group* client_group = &replica;  // For clients' requests. A part may replace it when it is made.
+  std::function<std::optional<bool>()> reaches_etcd = nullptr;  // Set by the takeover, for the main thread.
   // From Start() until the peer port has closed.
   raft::Transport* transport = nullptr;
   // Set by the supervision.

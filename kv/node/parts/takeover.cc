@@ -68,6 +68,7 @@ absl::StatusOr<std::unique_ptr<Part>> MakeTakeover(PartContext& member, Revision
                                                       member.database(), hub, scratch));
     member.database().SetFeed(&takeover->feed());
     member.client_group = &takeover->group();
+    member.reaches_etcd = std::bind_front(&Takeover::reaches_etcd, takeover.get());
   }
   return std::make_unique<TakeoverPart>(member, std::move(takeover));
 }

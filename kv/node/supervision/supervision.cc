@@ -282,7 +282,9 @@ absl::Status Supervision::Step(const Tick& tick) {
     member_.jobs.Enter("reading the join secret and the former member's size");
     ReadDiskFacts();
   }
+  const std::optional<bool> reaches_etcd = member_.reaches_etcd ? member_.reaches_etcd() : std::nullopt;
   const absl::MutexLock lock(&mu_);
+  known_.reaches_etcd = reaches_etcd;
   const auto* const stop = std::get_if<supervisor::Stopped>(&supervisor_.state());
   if (stop == nullptr) return absl::OkStatus();
   return stop->kind == Acts::Stop::Kind::kRemoved

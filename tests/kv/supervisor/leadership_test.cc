@@ -109,6 +109,26 @@ TEST_F(Health, ALeaderWithoutTheFollowFlagHandsOverToAMemberThatHasIt) {
   EXPECT_EQ(transfers_, 1);
 }
 
+TEST_F(Health, ALeaderThatIsCutOffFromEtcdHandsOverOnlyToAMemberThatReachesIt) {
+  all_[0].facts.reaches_etcd = false;
+  Pass(60);
+  EXPECT_EQ(transfers_, 0);
+  all_[1].facts.reaches_etcd = true;
+  Pass(60);
+  EXPECT_EQ(leader_, 1u);
+  EXPECT_EQ(transfers_, 1);
+}
+
+TEST_F(Priority, ThePreferredMemberLeadsOnlyOnceItReachesEtcd) {
+  StartAll([](std::uint64_t id, Options& options) { options.priority = id == 2 ? 10 : 0; });
+  all_[0].facts.reaches_etcd = true;
+  Pass(60);
+  EXPECT_EQ(transfers_, 0);
+  all_[1].facts.reaches_etcd = true;
+  Pass(60);
+  EXPECT_EQ(leader_, 1u);
+}
+
 TEST_F(Health, StarvationCutsNoMemberOffButAStallMay) {
   cut_.emplace(1, 2);
   all_[0].trouble.delay_ms = 80;
