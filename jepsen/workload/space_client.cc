@@ -2,6 +2,7 @@
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -46,9 +47,8 @@ absl::StatusOr<std::int64_t> WriteAnyWay(LoadClient& client, const Request& requ
 
 // The command in the rejection of a deletion.
 struct SpaceAdvice {
-  std::optional<KeySpan> deletion;  // Unset if no part of a range fits.
-  std::int64_t leased_keys = 0;     // How many of a lease's keys fit.
-  bool compacts = false;            // False if there is no command.
+  std::int64_t keys = 0;  // How many of the first keys fit.
+  bool compacts = false;  // False if there is no command.
 };
 
 // The workload's keys have no character that needs an escape.
@@ -65,15 +65,14 @@ std::optional<SpaceAdvice> ParseSpaceAdvice(std::string_view message, const KeyS
   if (parts.size() != 3) return std::nullopt;
   const std::vector<std::string> commands = absl::StrSplit(parts[1], " && ");
   if (commands.size() > 2) return std::nullopt;
-  if (commands.size() == 2 && commands.front().starts_with("cairnctl del --lease=")) {
-    const std::vector<std::string> halves = absl::StrSplit(commands.front(), " --limit=");
-    if (!absl::SimpleAtoi(halves.back(), &advice.leased_keys) || advice.leased_keys <= 0) return std::nullopt;
-  } else if (commands.size() == 2) {
-    const std::vector<std::string> words = absl::StrSplit(commands.front(), ' ');
-    if (words.size() != 5 || !commands.front().starts_with("cairnctl del -- ")) return std::nullopt;
-    const KeySpan part{.begin = WithoutQuotes(words[3]), .end = WithoutQuotes(words[4])};
-    if (part.begin < asked.begin || part.end <= part.begin || asked.end < part.end) return std::nullopt;
-    advice.deletion = part;
+  if (commands.size() == 2) {
+    absl::string_view rest = commands.front();
+    if (!absl::ConsumePrefix(&rest, "cairnctl del --limit=")) return std::nullopt;
+    const std::vector<std::string> words = absl::StrSplit(std::string(rest), ' ');
+    if (!absl::SimpleAtoi(words.front(), &advice.keys) || advice.keys <= 0) return std::nullopt;
+    const bool names_span = words.size() == 4 && words[1] == "--" && WithoutQuotes(words[2]) == asked.begin &&
+                            WithoutQuotes(words[3]) == asked.end;
+    if (!names_span && !words.back().starts_with("--lease=")) return std::nullopt;
   }
   if (commands.back() != "cairnctl compaction --physical --latest") return std::nullopt;
   advice.compacts = true;
@@ -201,8 +200,7 @@ absl::Status SpaceClient::DeleteFirst(KeySpan span, std::int64_t keys) {
 absl::Status SpaceClient::FollowAdvice(const absl::Status& result, const KeySpan& span) {
   if (!IsNoSpace(result)) return result;
   const SpaceAdvice advice = ParseSpaceAdvice(MessageOf(result), span).value_or(SpaceAdvice());
-  if (advice.deletion) CAIRN_RETURN_IF_ERROR(Delete(*advice.deletion));
-  if (advice.leased_keys > 0) CAIRN_RETURN_IF_ERROR(DeleteFirst(span, advice.leased_keys));
+  if (advice.keys > 0) CAIRN_RETURN_IF_ERROR(DeleteFirst(span, advice.keys));
   if (advice.compacts) CAIRN_RETURN_IF_ERROR(Compact());
   return result;
 }

@@ -21,7 +21,6 @@ constexpr std::uint64_t kCopiesOfAKey = 4;
 constexpr std::uint64_t kCopiesOfALeasedKey = 5;
 constexpr std::uint64_t kBytesPerDeletedKey = 64;
 constexpr std::size_t kKeysBetweenWholeOnes = 16;  // RocksDB's restart interval.
-constexpr std::size_t kMaxBoundBytes = 512;
 
 std::size_t SharedBytes(std::string_view a, std::string_view b) {
   return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
@@ -37,14 +36,11 @@ class PriceSum {
     last_ = key;
   }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
-  [[nodiscard]] const std::string& last() const { return last_; }
 
  private:
   std::uint64_t bytes_ = 0;
   std::string last_;
 };
-
-bool IsShort(std::string_view bound) { return !bound.empty() && bound.size() <= kMaxBoundBytes; }
 
 }  // namespace
 
@@ -67,26 +63,6 @@ absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys&
   }
   CAIRN_RETURN_IF_ERROR(rows->status());
   return price.bytes();
-}
-
-// A user will run the command that is made from the result, so it must never cover a key that the request
-// did not.
-absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const KeyRange& range,
-                                                           std::uint64_t bytes) {
-  KeyBudget budget = KeyBudget::Unlimited();
-  RangeIterator live(view, range, schema::EndOf(view.current()), budget);
-  KeyRange part{.begin = range.begin, .end = ""};
-  if (live.Valid() && (!IsShort(part.begin) || part.begin.front() == '\0'))
-    part.begin = live.key().substr(0, SharedBytes(live.key(), range.begin) + 1);
-  PriceSum price;
-  for (; live.Valid() && price.bytes() <= bytes; live.Next()) {
-    const std::string_view between = live.key().substr(0, SharedBytes(live.key(), price.last()) + 1);
-    if (price.bytes() > 0 && IsShort(between)) part.end = between;
-    price.Add(live.key(), live.info().lease);
-  }
-  CAIRN_RETURN_IF_ERROR(live.status());
-  if (!IsShort(part.begin) || part.IsEmpty()) return std::nullopt;
-  return part;
 }
 
 std::uint64_t PriceOfOneKey(std::string_view key) { return PriceOfAllKeys(1, key.size()); }

@@ -3,7 +3,6 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 #include "kv/store/reader.h"
@@ -12,11 +11,9 @@
 // What deletions take on the disk before a compaction frees anything (docs/internals/space.md).
 namespace cairn::kv {
 
-// As the methods of Reader with these names.
+// As Reader::PriceDeletion().
 absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys& keys,
                                             const ReadLimits& limits);
-absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const View& view, const KeyRange& range,
-                                                           std::uint64_t bytes);
 
 // Whether or not the key exists.
 std::uint64_t PriceOfOneKey(std::string_view key);

@@ -197,10 +197,6 @@ class Reader {
   // The disk space that deleting `keys` takes until a compaction, or any greater value once that exceeds
   // `limits.max_bytes`. Fails with errors::WouldBlock() at the other limits.
   virtual absl::StatusOr<std::uint64_t> PriceDeletion(const DeletedKeys& keys, const ReadLimits& limits) = 0;
-  // A part of `range` with its first keys, whose price is at most `bytes`. Its bounds are short enough for an
-  // error message. Nullopt if there is none.
-  virtual absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const KeyRange& range,
-                                                                     std::uint64_t bytes) = 0;
 
   struct Sizes {
     std::uint64_t allocated = 0;

@@ -341,12 +341,6 @@ absl::StatusOr<std::uint64_t> StoreReader::PriceDeletion(const DeletedKeys& keys
   return kv::PriceDeletion(view, keys, limits);
 }
 
-absl::StatusOr<std::optional<KeyRange>> StoreReader::FindAffordablePart(const KeyRange& range,
-                                                                        std::uint64_t bytes) {
-  CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_()));
-  return kv::FindAffordablePart(view, range, bytes);
-}
-
 Reader::Sizes StoreReader::sizes() const {
   const std::shared_ptr<Generation> generation = generation_();
   // In this order, a concurrent step of the compactor never makes dead bytes look used.

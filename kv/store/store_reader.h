@@ -38,8 +38,6 @@ class StoreReader final : public Reader {
                                                        const ReadLimits& limits) override;
   [[nodiscard]] std::vector<LeaseId> Leases() const override;
   absl::StatusOr<std::uint64_t> PriceDeletion(const DeletedKeys& keys, const ReadLimits& limits) override;
-  absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const KeyRange& range,
-                                                             std::uint64_t bytes) override;
   [[nodiscard]] Sizes sizes() const override;
   [[nodiscard]] OperationCounts& operation_counts() override { return operation_counts_; }
 

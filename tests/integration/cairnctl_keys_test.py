@@ -139,6 +139,14 @@ class CairnTest(EverydayTest):
         self.assertIn("lease not found", self.sh("cairnctl del --lease 0", code=1))
         self.assertEqual(len(set(self.sh("cairnctl compaction --latest; cairnctl compaction --latest").splitlines())), 1)
 
+    def test_del_with_a_limit_takes_the_first_keys_of_a_range(self):
+        self.sh("cairnctl import", stdin="".join(json.dumps({"key": f"{i:05}", "value": ""}) for i in range(10_300)).encode())
+        self.assertEqual(self.sh("cairnctl del --limit 10100 00100 10250"), "10100\n")
+        self.assertEqual(self.sh("cairnctl del --limit 10100 00100 10250"), "50\n")
+        self.assertEqual(self.sh("cairnctl del --limit 99 --from-key ''"), "99\n")
+        self.assertEqual(set(self.stored()), {b"%05d" % i for i in (99, *range(10_250, 10_300))})
+        self.assertIn("needs a range", self.sh("cairnctl del --limit 1 00099", code=128))
+
     def test_an_empty_get_hints_only_on_a_terminal(self):
         self.sh("cairnctl put /app/a 1")
         self.assertIn("prefix of 1 key", self.terminal("cairnctl get /app >/dev/tty").finish())

@@ -133,7 +133,7 @@ class SmallVolumeTest(Procedures):
         self.assertGreater(parts, 0, "no deletion was too large")
 
     def test_another_program_takes_all_that_is_left(self):
-        self.fill(keys=128, value_bytes=20, prefix=b"/jobs/\0'")  # The advice cannot name these keys in an argument.
+        self.fill(keys=128, value_bytes=20, prefix=b"/jobs/\0'")  # No argument of a command can name these keys.
         take_all = "cat /dev/zero >>/var/lib/cairn/ballast || true"
         for host in self.members:
             host.run(take_all)

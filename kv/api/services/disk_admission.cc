@@ -1,6 +1,5 @@
 #include "kv/api/services/disk_admission.h"
 
-#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -25,6 +24,7 @@ using Confirmation = SpaceAccount::Confirmation;
 
 constexpr std::chrono::milliseconds kClaimPollInterval{5};
 constexpr std::uint64_t kKeysPricedOnAPoller = 512;
+constexpr std::size_t kMaxBytesOfBounds = 1024;
 
 // Adds up the deletions of a request, until they exceed `limits.max_bytes`.
 class DeletionPricer {
@@ -90,56 +90,39 @@ bool WillBeDenied(const Backend& backend, const CallerIdentity& caller, const Di
   return absl::IsPermissionDenied(backend.access.Check(caller, AccessLevel::kPermission, is_allowed));
 }
 
-// An argument cannot have a zero byte, but a quoted string in a transaction can.
-std::string CommandToDelete(const KeyRange& range) {
-  if ((range.begin + range.end).find('\0') == std::string::npos)
-    return fmt::format("cairnctl del -- {} {}", ShellWord(range.begin), ShellWord(range.end));
-  const auto quoted = [](std::string_view key) {
-    std::string text;
-    for (const char byte : key) {
-      text += absl::ascii_isalnum(static_cast<unsigned char>(byte)) || byte == '/'
-                  ? std::string(1, byte)
-                  : fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
-    }
-    return '"' + text + '"';
-  };
-  return fmt::format("printf '%s\\n' '' 'del {} {}' '' '' | cairnctl txn", quoted(range.begin),
-                     quoted(range.end));
+// The arguments of `cairnctl del` for `keys`. Empty if they need a zero byte, or are too long for an error.
+std::string ArgumentsOfDel(const DeletedKeys& keys) {
+  if (const auto* const lease = std::get_if<LeaseId>(&keys))
+    return fmt::format("--lease={:x}", lease->value());
+  const auto& range = std::get<KeyRange>(keys);
+  if (range.unbounded && range.begin == std::string(1, '\0')) return "--from-key ''";
+  const std::string bounds = range.begin + range.end;
+  if (bounds.size() > kMaxBytesOfBounds || bounds.find('\0') != std::string::npos) return "";
+  if (range.unbounded) return "--from-key -- " + ShellWord(range.begin);
+  return fmt::format("-- {} {}", ShellWord(range.begin), ShellWord(range.end));
 }
 
-// Returns a command that deletes the first of `keys` for at most `bytes`, or an empty string.
-//
-// A range's bounds are parts of stored keys, so only a user who may read them gets them. A lease's keys may
-// lie among others, so they are counted instead.
-std::string CommandForAPart(const Backend& backend, const CallerIdentity& caller, const DeletedKeys& keys,
-                            std::uint64_t bytes) {
-  Reader& reader = backend.deps.reader;
-  if (const auto* const lease = std::get_if<LeaseId>(&keys)) {
-    // The price is unfinished only if that many keys fit, and there are more.
-    const auto fit = [&](std::uint64_t first) {
-      return absl::IsAborted(reader.PriceDeletion(keys, {.max_bytes = bytes, .max_keys = first}).status());
-    };
-    std::uint64_t count = 0;
-    for (std::uint64_t next = 1; fit(next); next += next / 2 + 1) count = next;
-    return count == 0 ? "" : fmt::format("cairnctl del --lease={:x} --limit={}", lease->value(), count);
-  }
-  const std::optional<KeyRange> part =
-      reader.FindAffordablePart(std::get<KeyRange>(keys), bytes).value_or(std::nullopt);
-  const auto may_read = [&part](const auth::Rights& rights) {
-    return rights.Allows(auth::Access::kRead, *part) && rights.Allows(auth::Access::kRead, part->end);
+// Returns a command that deletes the first of `keys` for about `bytes`, or an empty string. The command
+// deletes fewer if the budget has fallen by then, as it can by any factor on a disk that is almost full.
+std::string CommandForAPart(Reader& reader, const DeletedKeys& keys, std::uint64_t bytes) {
+  // The price is unfinished only if that many keys fit, and there are more.
+  const auto fit = [&](std::uint64_t first) {
+    return absl::IsAborted(reader.PriceDeletion(keys, {.max_bytes = bytes, .max_keys = first}).status());
   };
-  const bool is_usable = part && backend.access.Check(caller, AccessLevel::kPermission, may_read).ok();
-  return is_usable ? CommandToDelete(*part) : "";
+  std::uint64_t count = 0;
+  for (std::uint64_t next = 1; fit(next); next += next / 2 + 1) count = next;
+  const std::string arguments = ArgumentsOfDel(keys);
+  return count == 0 || arguments.empty() ? "" : fmt::format("cairnctl del --limit={} {}", count, arguments);
 }
 
-// The part takes half of the budget, so that it still fits when the user runs the command.
+// The part takes half of the budget, which leaves the rest to expiries and other clients.
 absl::Status DoesNotFit(const Backend& backend, const CallerIdentity& caller,
                         const std::optional<DeletedKeys>& keys, std::uint64_t budget) {
   constexpr std::string_view kCompaction = "cairnctl compaction --physical --latest";
-  const Reader& reader = backend.deps.reader;
+  Reader& reader = backend.deps.reader;
   const bool may_compact = backend.access.Check(caller, AccessLevel::kRoot).ok();
   const std::string_view who = may_compact ? "" : ", as root,";
-  const std::string part = keys ? CommandForAPart(backend, caller, *keys, budget / 2) : "";
+  const std::string part = keys ? CommandForAPart(reader, *keys, budget / 2) : "";
   std::string advice = "delete fewer keys at a time, or free some disk space";
   if (!part.empty()) {
     advice = fmt::format("delete a part{} with `{} && {}`", who, part, kCompaction);

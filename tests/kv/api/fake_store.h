@@ -65,10 +65,6 @@ class FakeStore final : public Reader {
                                               const ReadLimits& /*limits*/) override {
     return absl::UnimplementedError("no deletion is priced here");
   }
-  absl::StatusOr<std::optional<KeyRange>> FindAffordablePart(const KeyRange& /*range*/,
-                                                             std::uint64_t /*bytes*/) override {
-    return std::nullopt;
-  }
   [[nodiscard]] Sizes sizes() const override {
     return {.allocated = allocated, .in_use = 1024, .keys = 3, .leases = 2};
   }

@@ -1,3 +1,4 @@
+#include <absl/functional/function_ref.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -25,6 +26,7 @@ constexpr Usage kDelUsage = {
         "cairnctl del --prefix app/            all keys that begin with app/\n"
         "cairnctl del a m                      keys from a up to, and not including, m\n"
         "cairnctl del greeting --prev-kv       prints the previous value\n"
+        "cairnctl del --prefix a/ --limit 9    the first 9 keys that begin with a/\n"
         "cairnctl del --lease 1f --limit 500   the first 500 keys of a lease, which stays",
 };
 
@@ -36,7 +38,8 @@ struct DelCommandFlags {
   void AddTo(FlagSet& flags) {
     request.AddTo(flags);
     flags.Add("lease", &lease, "instead of a key: delete the keys of this lease (in hexadecimal)")
-        .Add("limit", &limit, "with --lease: delete at most so many keys");
+        .Add("limit", &limit,
+             "delete only the first so many keys of the range or lease, or fewer if the disks are full");
   }
 };
 
@@ -51,46 +54,90 @@ pb::TxnRequest DeletionOfLeasedKey(const std::string& key, std::int64_t lease) {
   return txn;
 }
 
-// Takes a lease apart that is too large to revoke on a full disk. With a limit, it succeeds if only some of
-// the transactions fit, so that the compaction which follows makes space for the rest.
+struct DeletedBatch {
+  pb::DeleteRangeResponse response;
+  std::int64_t tried = 0;  // 0: there are no more keys.
+};
+
+// Deletes up to `keys` keys, in batches that shrink until the members accept them. With `accepts_a_part` it
+// succeeds if only some of them fit, so that the compaction which follows makes space for the rest.
+absl::StatusOr<pb::DeleteRangeResponse> DeleteInBatches(
+    std::int64_t keys, bool accepts_a_part, std::int64_t batch,
+    absl::FunctionRef<absl::StatusOr<DeletedBatch>(std::int64_t keys)> delete_next) {
+  pb::DeleteRangeResponse total;
+  for (std::int64_t rest = keys; rest > 0;) {
+    batch = std::min(batch, rest);
+    const absl::StatusOr<DeletedBatch> next = delete_next(batch);
+    const bool lacks_space = IsError(next.status(), kv::client::ServerError::kNoSpace);
+    if (lacks_space && total.deleted() > 0) {
+      if (accepts_a_part) break;
+      return Annotate(next.status(),
+                      fmt::format("deleted {}, but not the other {}", KeyCount(total.deleted()), rest));
+    }
+    if (batch > 1 && (lacks_space || ExceedsMemberLimits(next.status()))) {
+      batch /= 2;
+      continue;
+    }
+    CAIRN_RETURN_IF_ERROR(next.status());
+    *total.mutable_header() = next->response.header();
+    total.set_deleted(total.deleted() + next->response.deleted());
+    rest = next->tried > 0 ? rest - next->tried : 0;
+  }
+  return total;
+}
+
+// Takes a lease apart that is too large to revoke on a full disk.
 absl::StatusOr<pb::DeleteRangeResponse> DeleteLeasedKeys(CommandContext& context, std::int64_t lease,
                                                          std::int64_t limit) {
+  constexpr std::int64_t kBatch = 100;  // Nested operations count for a server's limit too.
   CAIRN_ASSIGN_OR_RETURN(
       const pb::LeaseTimeToLiveResponse found,
       context.client().lease().TimeToLive(lease, kv::client::AttachedKeys::kInclude, context.call_options()));
   if (found.ttl() < 0) return kv::errors::LeaseNotFound();
   std::vector<std::string> keys(found.keys().begin(), found.keys().end());
   std::ranges::sort(keys);
-  if (limit > 0 && limit < std::ssize(keys)) keys.resize(static_cast<std::size_t>(limit));
-  pb::DeleteRangeResponse total;
-  *total.mutable_header() = found.header();
-  std::size_t batch = 100;  // Nested operations count for a server's limit too.
-  for (std::span<const std::string> rest = keys; !rest.empty();) {
-    batch = std::min(batch, rest.size());
+  std::span<const std::string> rest = keys;
+  const std::int64_t wanted =
+      std::min(limit > 0 ? limit : INT64_MAX, std::max<std::int64_t>(std::ssize(keys), 1));
+  return DeleteInBatches(wanted, limit > 0, kBatch, [&](std::int64_t most) -> absl::StatusOr<DeletedBatch> {
+    DeletedBatch done{.response = {}, .tried = std::min(most, std::ssize(rest))};
+    *done.response.mutable_header() = found.header();
+    if (rest.empty()) return done;
     pb::TxnRequest request;
-    for (const std::string& key : rest.first(batch))
+    for (const std::string& key : rest.first(static_cast<std::size_t>(done.tried)))
       *request.add_success()->mutable_request_txn() = DeletionOfLeasedKey(key, lease);
-    const absl::StatusOr<pb::TxnResponse> response =
-        context.client().kv().Txn(request, context.call_options());
-    const bool lacks_space = IsError(response.status(), kv::client::ServerError::kNoSpace);
-    if (lacks_space && total.deleted() > 0) {
-      if (limit > 0) break;
-      return Annotate(response.status(), fmt::format("deleted {}, but not the other {}",
-                                                     KeyCount(total.deleted()), rest.size()));
-    }
-    if (batch > 1 && (lacks_space || ExceedsMemberLimits(response.status()))) {
-      batch /= 2;
-      continue;
-    }
-    CAIRN_RETURN_IF_ERROR(response.status());
-    *total.mutable_header() = response->header();
-    total.set_deleted(total.deleted() +
-                      std::ranges::count_if(response->responses(), [](const pb::ResponseOp& op) {
-                        return op.response_txn().succeeded();
-                      }));
-    rest = rest.subspan(batch);
-  }
-  return total;
+    CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response,
+                           context.client().kv().Txn(request, context.call_options()));
+    *done.response.mutable_header() = response.header();
+    done.response.set_deleted(std::ranges::count_if(
+        response.responses(), [](const pb::ResponseOp& op) { return op.response_txn().succeeded(); }));
+    rest = rest.subspan(static_cast<std::size_t>(done.tried));
+    return done;
+  });
+}
+
+absl::StatusOr<pb::DeleteRangeResponse> DeleteFirstKeys(CommandContext& context,
+                                                        const pb::DeleteRangeRequest& range,
+                                                        std::int64_t limit) {
+  constexpr std::int64_t kBatch = 10'000;
+  pb::RangeRequest rest;
+  rest.set_key(range.key());
+  rest.set_range_end(range.range_end());
+  rest.set_keys_only(true);
+  return DeleteInBatches(limit, true, kBatch, [&](std::int64_t most) -> absl::StatusOr<DeletedBatch> {
+    rest.set_limit(most);
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse first,
+                           context.client().kv().Get(rest, context.call_options()));
+    DeletedBatch done{.response = {}, .tried = first.kvs_size()};
+    *done.response.mutable_header() = first.header();
+    if (first.kvs().empty()) return done;
+    pb::DeleteRangeRequest part;
+    part.set_key(rest.key());
+    part.set_range_end(first.kvs().rbegin()->key() + '\0');
+    CAIRN_ASSIGN_OR_RETURN(done.response, context.client().kv().Delete(part, context.call_options()));
+    rest.set_key(part.range_end());
+    return done;
+  });
 }
 
 absl::Status RunDelOfLease(CommandContext& context, const Arguments& arguments,
@@ -98,7 +145,6 @@ absl::Status RunDelOfLease(CommandContext& context, const Arguments& arguments,
   const DelFlags& other = flags.request;
   if (!arguments.empty() || other.prefix || other.from_key || other.prev_kv || other.range)
     return BadArguments("--lease takes no key, and no other flag of del than --limit");
-  if (context.flags().IsSet("limit") && flags.limit <= 0) return BadArguments("--limit must be positive");
   CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease, LeaseArgument({flags.lease}, ""));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse response,
@@ -107,13 +153,16 @@ absl::Status RunDelOfLease(CommandContext& context, const Arguments& arguments,
 }
 
 absl::Status RunDel(CommandContext& context, const Arguments& arguments, const DelCommandFlags& flags) {
+  if (context.flags().IsSet("limit") && flags.limit <= 0) return BadArguments("--limit must be positive");
   if (context.flags().IsSet("lease")) return RunDelOfLease(context, arguments, flags);
-  if (context.flags().IsSet("limit")) return BadArguments("--limit needs --lease");
   CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeRequest request, flags.request.Request(arguments));
+  if (flags.limit > 0 && (request.range_end().empty() || request.prev_kv()))
+    return BadArguments("--limit needs a range or --lease, and no --prev-kv");
   if (!flags.request.range) CAIRN_RETURN_IF_ERROR(RejectAccidentalRange(context.flags()));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse response,
-                         context.client().kv().Delete(request, context.call_options()));
+                         flags.limit > 0 ? DeleteFirstKeys(context, request, flags.limit)
+                                         : context.client().kv().Delete(request, context.call_options()));
   // The hint would advise deleting job/10 for an absent job/1.
   if (response.deleted() == 0 && request.range_end().empty() && request.key().ends_with('/'))
     MaybeHintAtPrefix(context, request.key());

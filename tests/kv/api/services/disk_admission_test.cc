@@ -72,7 +72,8 @@ class DiskAdmission : public ApiOnDatabase {
 
   // Runs the commands that `request` is rejected with until it succeeds. Returns how many it took.
   int FollowAdvice(const std::function<grpc::Status()>& request) {
-    const std::regex advice("`cairnctl del -- (.+) (.+) && cairnctl compaction --physical --latest`");
+    const std::regex advice(
+        "`cairnctl del --limit=([0-9]+) -- a/ a0 && cairnctl compaction --physical --latest`");
     for (int commands = 0; commands < 100; ++commands) {
       const grpc::Status status = request();
       if (status.ok()) return commands;
@@ -80,7 +81,7 @@ class DiskAdmission : public ApiOnDatabase {
       const std::string message = status.error_message();
       std::smatch match;
       if (!message.starts_with(kNoSpace) || !std::regex_search(message, match, advice)) break;
-      Delete(match[1], match[2]);
+      Delete("a/", Range("a/", "a0").kvs(std::stoi(match[1])).key());
       Compact(Range("any", "").header().revision());
       for (int step = 0; step < 4; ++step) Measure(kSomeKeys);
     }
@@ -104,10 +105,23 @@ TEST_F(DiskAdmission, ARangeThatDoesNotFitGoesInTheAdvisedParts) {
   EXPECT_EQ(Range("a", "c").count(), 2);
 }
 
+TEST_F(DiskAdmission, TheAdviceNamesOnlyTheRequestsOwnBounds) {
+  const auto advice = [this](const std::string& key, const std::string& end) {
+    etcdserverpb::TxnRequest txn;
+    *txn.add_success() = DeletionOf(key, end);
+    return Commit(txn).error_message();
+  };
+  const std::string zero(1, '\0');
+  EXPECT_THAT(advice(zero, zero), testing::HasSubstr(" --from-key '' && "));
+  EXPECT_THAT(advice("-a b", zero), testing::HasSubstr(" --from-key -- '-a b' && "));
+  EXPECT_THAT(advice("a" + zero, "b"), testing::HasSubstr("delete fewer keys at a time"));
+  EXPECT_THAT(advice("a", std::string(5000, 'b')), testing::HasSubstr("delete fewer keys at a time"));
+}
+
 TEST_F(DiskAdmission, TheAdviceForALeaseCountsKeysThatFit) {
   const std::string message = Revoke().error_message();
   std::smatch match;
-  ASSERT_TRUE(std::regex_search(message, match, std::regex("`cairnctl del --lease=5 --limit=([0-9]+) && ")))
+  ASSERT_TRUE(std::regex_search(message, match, std::regex("`cairnctl del --limit=([0-9]+) --lease=5 && ")))
       << message;
   const int keys = std::stoi(match[1]);
   EXPECT_GT(keys, 5);

@@ -488,15 +488,6 @@ TEST_P(DeletionPrice, CoversWhatIsWrittenAndLittleMore) {
   EXPECT_GE(written, price / 3);
 }
 
-TEST_P(DeletionPrice, AnAffordablePartIsTheLargestThatFits) {
-  const std::uint64_t budget = PriceOf(all_) / (2 + GetParam());
-  const KeyRange part = reader().FindAffordablePart(all_, budget).value().value();
-  EXPECT_EQ(part.begin, "p");
-  EXPECT_LE(PriceOf(part), budget);
-  EXPECT_GT(PriceOf(part), budget - 2000);
-  EXPECT_EQ(reader().FindAffordablePart(all_, 10).value().has_value(), false);
-}
-
 INSTANTIATE_TEST_SUITE_P(Seeds, DeletionPrice, testing::Range<std::uint64_t>(1, 11));
 
 }  // namespace
