@@ -70,7 +70,8 @@ class EtcdTakeover final : public Takeover {
   [[nodiscard]] std::optional<bool> reaches_etcd() const override {
     if (HasTakenOver(local_.state().phase)) return std::nullopt;
     const absl::MutexLock lock(&mu_);
-    return reaches_etcd_;
+    if (is_cut_off_) return false;
+    return passed_probes_ == kProbesUntilReached ? std::optional(true) : std::nullopt;
   }
 
   void Describe(cairn::v1::MemberDetails& details) const override {
@@ -92,7 +93,8 @@ class EtcdTakeover final : public Takeover {
 
   // Longer than a call to etcd and the pause before its retry, so that a lasting error is always visible.
   static constexpr std::chrono::seconds kTroubleLifetime{8};
-  static constexpr int kProbesUntilCutOff = 2;  // One also fails when a member of etcd restarts.
+  static constexpr int kProbesUntilCutOff = 2;   // One also fails when a member of etcd restarts.
+  static constexpr int kProbesUntilReached = 4;  // After an outage of etcd, the leader reconnects meanwhile.
 
   Job OnLeader(Job job) {
     return [this, job = std::move(job)](const FollowState& state) {
@@ -139,7 +141,7 @@ class EtcdTakeover final : public Takeover {
   absl::Status CopyKeys() {
     absl::Status status = changes_.Run();
     const absl::MutexLock lock(&mu_);
-    if (!status.ok() && failed_probes_ >= kProbesUntilCutOff) reaches_etcd_ = false;
+    if (!status.ok() && failed_probes_ >= kProbesUntilCutOff) is_cut_off_ = true;
     return status;
   }
 
@@ -153,8 +155,8 @@ class EtcdTakeover final : public Takeover {
     const absl::MutexLock lock(&mu_);
     source_error_ = status.ok() ? "" : EscapeInvalidUtf8(DescribeError(status));
     failed_probes_ = status.ok() ? 0 : failed_probes_ + 1;
-    if (status.ok() || reaches_etcd_ == true)
-      reaches_etcd_ = status.ok() ? std::optional(true) : std::nullopt;
+    passed_probes_ = status.ok() ? std::min(passed_probes_ + 1, kProbesUntilReached) : 0;
+    is_cut_off_ = is_cut_off_ && !status.ok();
     return status;
   }
 
@@ -206,7 +208,8 @@ class EtcdTakeover final : public Takeover {
   mutable absl::Mutex mu_;
   std::string source_error_ ABSL_GUARDED_BY(mu_);
   int failed_probes_ ABSL_GUARDED_BY(mu_) = 0;  // In a row.
-  std::optional<bool> reaches_etcd_ ABSL_GUARDED_BY(mu_);
+  int passed_probes_ ABSL_GUARDED_BY(mu_) = 0;
+  bool is_cut_off_ ABSL_GUARDED_BY(mu_) = false;
   std::string trouble_ ABSL_GUARDED_BY(mu_);
   Clock::time_point trouble_since_ ABSL_GUARDED_BY(mu_);
   Clock::time_point trouble_until_ ABSL_GUARDED_BY(mu_);
