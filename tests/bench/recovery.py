@@ -64,7 +64,7 @@ def wiped(options):
         shutil.rmtree(node.data)
         with light_load(first):
             node.start()
-            seconds = seconds_until(lambda: cluster.healthy(node) and node.metric("etcd_server_is_learner") == 0)
+            seconds = seconds_until(lambda: cluster.healthy(node) and node.metric("cairn_failure_tolerance") == 1)
         return {"seconds until it votes": seconds, "store MB": node.metric("etcd_mvcc_db_total_size_in_bytes") // 1e6}
 
 

@@ -18,8 +18,8 @@ class FirstHostTest(isolated.IsolatedTest):
         first.extra.append(f"--initial-cluster=n1={first.extra[0].partition('=')[2]}")
         self.enterContext(cluster)
         others = [add_member(first, name) for name in ("n2", "n3")]
-        for node in others:
-            wait_for(lambda: node.metric("etcd_server_is_learner") == 0, f"{node.name} to vote")
+        # etcd_server_is_learner is 0 already while a new voter awaits its promotion.
+        wait_for(lambda: first.metric("cairn_failure_tolerance") == 1, "three voters")
         run(first, "put", "k", "v")
         cluster.wait_ready()
         return first, others
