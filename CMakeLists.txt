@@ -1,5 +1,19 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(cairn VERSION 0.8.0 LANGUAGES CXX)
+
+# No cross compiler of version 16 is packaged (cmake/arm64.toolchain.cmake).
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_CROSSCOMPILING)
+  set(oldest_GNU 15)
+endif()
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR "cairn needs GCC ${oldest_GNU} or Clang ${oldest_Clang}, but ${CMAKE_CXX_COMPILER} is version "
+                      "${CMAKE_CXX_COMPILER_VERSION}. Remove ${CMAKE_BINARY_DIR}, and name another compiler in CXX.")
+endif()
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan would preprocess each source once more.
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 if(NOT PROJECT_IS_TOP_LEVEL)

@@ -7,8 +7,6 @@ set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers for everything we compile: '', 'a
 set(CAIRN_UNITY_SOURCES 64 CACHE STRING "At most so many sources are compiled together; 1 compiles each alone")
 set(CAIRN_PROFILE "" CACHE STRING "Profile-guided optimisation, twice in one build folder: 'generate', then 'use' (GCC)")
 
-set(CMAKE_CXX_STANDARD 20)
-set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -34,7 +32,7 @@ cmake_host_system_information(RESULT release QUERY DISTRIB_VERSION_CODENAME)
 cmake_path(GET CMAKE_BINARY_DIR PARENT_PATH builds)
 set(werror OFF)
 if(builds STREQUAL "${CMAKE_SOURCE_DIR}/build"
-   AND "${release} ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^bookworm (GNU 12|Clang 19)[.]")
+   AND "${release} ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^bookworm (GNU 16|Clang 22)[.]")
   set(werror ON)
 endif()
 option(CAIRN_WERROR "Treat warnings as errors" ${werror})
@@ -42,21 +40,17 @@ option(CAIRN_WERROR "Treat warnings as errors" ${werror})
 add_library(cairn_flags INTERFACE)
 target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-omit-frame-pointer)
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR})
+# Debian 12's Abseil includes <ciso646>, which answers with a #warning.
+target_compile_options(cairn_flags INTERFACE -Wno-cpp)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(cairn_flags INTERFACE -fpch-preprocess)
   # Each garbage collection of GCC walks the whole precompiled header. This delays them until 1.3 GB are in use.
   target_compile_options(cairn_flags INTERFACE --param=ggc-min-heapsize=1048576 --param=ggc-min-expand=25)
-  # GCC 12 reports overlapping copies inside its own std::string at -O2 (GCC bug 105651).
-  target_compile_options(cairn_flags INTERFACE -Wno-restrict)
 elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   # GCC's -Wconversion does not speak of signs in C++; clang's does.
   target_compile_options(cairn_flags INTERFACE -Wthread-safety -Wno-sign-conversion)
-  # std::stable_sort of libstdc++ 12 calls what libstdc++ 12 deprecates. GCC knows, and checks our own code.
-  target_compile_options(cairn_flags INTERFACE -Wno-deprecated-declarations)
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
-    # Since then clang names some templates otherwise than GCC, which Debian's libraries are built with.
-    target_compile_options(cairn_flags INTERFACE -fclang-abi-compat=17)
-  endif()
+  # Later versions of clang mangle some templates differently from the GCC that built Debian's libraries.
+  target_compile_options(cairn_flags INTERFACE -fclang-abi-compat=17)
 endif()
 if(CAIRN_SANITIZE)
   target_compile_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE} -fno-sanitize-recover=all)
@@ -81,7 +75,7 @@ elseif(CAIRN_PROFILE STREQUAL "use")
   # What the training did not reach, elections and snapshots for example, is optimised as in any other build.
   target_compile_options(cairn_flags INTERFACE -fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
-  # At link time GCC 12 no longer knows that fmt's is a system header, and sees an overflow there that fmt rules out.
+  # At link time GCC no longer knows that fmt's is a system header, and sees an overflow there that fmt rules out.
   target_link_options(cairn_flags INTERFACE -Werror=odr -Wno-stringop-overflow)
 elseif(CAIRN_PROFILE)
   message(FATAL_ERROR "CAIRN_PROFILE is '${CAIRN_PROFILE}': use 'generate' or 'use', or leave it to './dev build --pgo'")

@@ -1,8 +1,6 @@
 # cairn inside another project (FetchContent or add_subdirectory; docs/applications/client.md): cairn::client and
 # cairn::recipes, built with that project's compiler flags. No programs, tests or install rules.
 
-set(CMAKE_CXX_STANDARD 20)
-set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CAIRN_TESTS OFF)
 set(CAIRN_UNITY_SOURCES 24)
 
@@ -21,7 +19,7 @@ foreach(directory proto raft/base kv/tls kv/client)
 endforeach()
 
 target_include_directories(cairn_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR})
-target_compile_features(cairn_client INTERFACE cxx_std_20)
+target_compile_features(cairn_client INTERFACE cxx_std_23)
 add_library(cairn::client ALIAS cairn_client)
 if(TARGET cairn_recipes)
   add_library(cairn::recipes ALIAS cairn_recipes)

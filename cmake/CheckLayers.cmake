@@ -1,5 +1,5 @@
 # Fails if a source below ROOT/kv is in no layer, or includes a later one. LAYERS: folders of kv, with commas between them.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 string(REPLACE "," ";" LAYERS ${LAYERS})
 
 # Sets `rank` to the position of the nearest listed folder above `path`, or to -1.

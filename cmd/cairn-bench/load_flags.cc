@@ -109,7 +109,7 @@ void AddKubernetesFlags(CLI::App& app, LoadOptions& options) {
 
 void AddOperationFlags(std::string_view operation, CLI::App& app, LoadOptions& options) {
   const auto is_one_of = [operation](std::initializer_list<std::string_view> names) {
-    return std::ranges::find(names, operation) != names.end();
+    return std::ranges::contains(names, operation);
   };
   if (is_one_of({"put", "get", "range", "txn", "mixed"})) AddKeyFlags(app, options);
   if (is_one_of({"kubernetes"})) AddKubernetesFlags(app, options);

@@ -44,8 +44,7 @@ void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
     absl::StrReplaceAll({{options.user + ":" + options.password, options.user + ":PASSWORD"}},
                         &options.command);
   }
-  if (options.command.find("--seed") == std::string::npos)
-    options.command += fmt::format(" --seed {}", options.seed);
+  if (!options.command.contains("--seed")) options.command += fmt::format(" --seed {}", options.seed);
 }
 
 int RunAndPrint(const jepsen::RunOptions& options) {

@@ -1,10 +1,11 @@
-"""The third-party code in a program, from ninja's records and the ELF file, by Debian source package."""
+"""The third-party code in a program, from ninja's records and the ELF file, by Debian source package, and GCC."""
 
 import dataclasses
 import pathlib
 import re
 import shlex
 
+from compiler import Compiler
 from system import ROOT, PackageError, run
 from target import Target
 
@@ -19,6 +20,7 @@ class Package:
 class Component:
     name: str
     version: str
+    from_debian: bool = True
     packages: set[str] = dataclasses.field(default_factory=set)
     linkage: set[str] = dataclasses.field(default_factory=set)  # Of "static", "shared" and "headers".
     programs: set[str] = dataclasses.field(default_factory=set)
@@ -73,12 +75,15 @@ def owners(target: Target, paths: set[pathlib.Path]) -> dict[pathlib.Path, Packa
     return found
 
 
-def components(target: Target, programs: list[pathlib.Path]) -> list[Component]:
-    inputs = {program.name: external_inputs(target, program) for program in programs}
+def components(target: Target, compiler: Compiler, programs: list[pathlib.Path]) -> list[Component]:
+    inputs = {program.name: {path: linkage for path, linkage in external_inputs(target, program).items()
+                             if not compiler.owns(path)} for program in programs}
     owner = owners(target, {path for paths in inputs.values() for path in paths})
     sources = {package: query(package.root, "--show", "--showformat=${source:Package} ${source:Version}", package.name)
                for package in set(owner.values())}
-    found: dict[str, Component] = {}
+    # GCC installs no licence files. Debian's file for its own version has the same terms.
+    found = {"gcc": Component("gcc", compiler.version, from_debian=False, linkage={"headers", "shared"}, programs=set(inputs),
+                              copyright_files={pathlib.Path("/usr/share/doc/libstdc++6/copyright")})}
     for program, paths in inputs.items():
         for path, linkage in paths.items():
             source = sources[owner[path]]
@@ -91,4 +96,4 @@ def components(target: Target, programs: list[pathlib.Path]) -> list[Component]:
             component.programs.add(program)
     # The kernel's headers only declare its interface. An entry would make scanners report every kernel vulnerability.
     return [found[source] for source in sorted(found)
-            if not all(name.startswith("linux-libc-dev") for name in found[source].packages)]
+            if not any(name.startswith("linux-libc-dev") for name in found[source].packages)]

@@ -5,6 +5,7 @@ import datetime
 import pathlib
 import shutil
 
+import compiler
 import linked
 import manuals
 import sbom
@@ -12,6 +13,7 @@ from system import ROOT, PackageError, link, run, write
 from target import Target
 
 DOCUMENTS = "share/doc/cairn"
+LIBRARIES = "lib/cairn"
 ETCD_NAMES = {"etcd": "cairnd", "etcdctl": "cairnctl", "etcdutl": "cairnctl"}
 
 
@@ -19,6 +21,7 @@ ETCD_NAMES = {"etcd": "cairnd", "etcdctl": "cairnctl", "etcdutl": "cairnctl"}
 class Release:
     target: Target
     programs: list[pathlib.Path]
+    runtime: dict[str, pathlib.Path]
     components: list[linked.Component]
     version: str
     date: datetime.datetime
@@ -40,7 +43,8 @@ def describe(target: Target, pgo: bool) -> Release:
         version += f"+git{date:%Y%m%d%H%M%S}.{commit}"
         if run("git", "-C", ROOT, "status", "--porcelain", "--untracked-files=no"):
             version += ".dirty"
-    return Release(target, programs, linked.components(target, programs), version, date, pgo)
+    built_by = compiler.of(target)
+    return Release(target, programs, built_by.runtime, linked.components(target, built_by, programs), version, date, pgo)
 
 
 def copy_manual(prefix: pathlib.Path) -> None:
@@ -54,10 +58,17 @@ def copy_manual(prefix: pathlib.Path) -> None:
 
 def stage(release: Release, prefix: pathlib.Path) -> None:
     (prefix / "bin").mkdir(parents=True)
+    (prefix / LIBRARIES).mkdir(parents=True)
+    for soname, library in release.runtime.items():
+        run(release.target.tool("strip"), "--strip-unneeded", "--remove-section=.comment",
+            "-o", prefix / LIBRARIES / soname, library)
+        (prefix / LIBRARIES / soname).chmod(0o644)
     for program in release.programs:
         # cairnd reads its own symbol table to name the functions in a profile.
         level = "--strip-debug" if program.name == "cairnd" else "--strip-all"
         run(release.target.tool("strip"), level, "--remove-section=.comment", "-o", prefix / "bin" / program.name, program)
+        # RPATH, unlike RUNPATH, also applies to the libraries' own dependencies.
+        run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", prefix / "bin" / program.name)
         pages = manuals.help_pages(release.target, program)
         write(prefix / f"share/man/man1/{program.name}.1.gz",
               manuals.man_page(program.name, pages, release.version.split("+")[0], f"{release.date:%Y-%m-%d}"))

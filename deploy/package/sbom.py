@@ -13,6 +13,8 @@ from linked import Component
 def package_url(component: Component) -> str:
     system = platform.freedesktop_os_release()
     name, version = (urllib.parse.quote(text, safe=":") for text in (component.name, component.version))
+    if not component.from_debian:
+        return f"pkg:generic/{name}@{version}"
     return f"pkg:deb/{system['ID']}/{name}@{version}?arch=source&distro={system['ID']}-{system.get('VERSION_ID', 'unstable')}"
 
 
@@ -54,7 +56,8 @@ def section(title: str, text: str) -> str:
 def notices(components: list[Component]) -> str:
     text = ("Third-party software in cairn's programs\n\n"
             "Each section is the copyright file of a Debian source package, and may cover files\n"
-            "that cairn does not use. `apt-get source NAME=VERSION` fetches the source code.\n")
+            "that cairn does not use. `apt-get source NAME=VERSION` fetches the source code.\n"
+            "GCC's is at https://gcc.gnu.org.\n")
     for each in components:
         title = f"{each.name} {each.version} ({', '.join(sorted(each.linkage))}): {', '.join(sorted(each.programs))}"
         text += section(title, each.copyright())

@@ -5,20 +5,19 @@ import re
 import shutil
 
 import linked
-from release import DOCUMENTS, Release
+from release import DOCUMENTS, LIBRARIES, Release
 from system import ROOT, run, write
 from target import Target
 
 # Part of a base system, with stable sonames. The host's copies get its security updates.
-HOST_LIBRARIES = {"libc", "libm", "libresolv", "libstdc++", "libgcc_s", "libssl", "libcrypto", "libcrypt", "libsystemd",
+HOST_LIBRARIES = {"libc", "libdl", "libm", "libresolv", "libssl", "libcrypto", "libcrypt", "libsystemd",
                   "libz", "libzstd", "liblz4", "liblzma"}
 
 
 def bundle_libraries(target: Target, programs: list[pathlib.Path], directory: pathlib.Path) -> set[str]:
     """Returns the sonames that are left to the host."""
-    directory.mkdir()
     paths = {name: path for program in programs for name, path in target.loaded_libraries(program).items()}
-    from_host, pending = set(), list(programs)
+    from_host, pending = set(), [*programs, *directory.iterdir()]
     while pending:
         for name in linked.needed_libraries(pending.pop()):
             if name.split(".")[0] in HOST_LIBRARIES:
@@ -45,10 +44,7 @@ def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib
     root = work / f"cairn-{release.version}-linux-{release.target.machine}"
     shutil.copytree(prefix, root, symlinks=True)
     programs = sorted((root / "bin").iterdir())
-    from_host = bundle_libraries(release.target, programs, root / "lib/cairn")
-    for program in programs:
-        # RPATH, unlike RUNPATH, also applies to the libraries' own dependencies.
-        run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/cairn", program)
+    from_host = bundle_libraries(release.target, programs, root / LIBRARIES)
     unit = root / "lib/systemd/system/cairnd.service"
     write(unit, re.sub(r"/usr/(bin|share)/", r"/usr/local/\1/", unit.read_text(encoding="utf-8")))
     # Not in lib/systemd, where it would override the unit of an installed etcd.
@@ -59,7 +55,7 @@ def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib
           "The systemd units expect them in /usr/local. libexec/cairn has the programs under etcd's names.\n"
           "The manual begins at docs/README.md, beside this file.\n\n"
           "The host must provide these shared libraries, with at least these symbol versions:\n\n"
-          + requirements(release.target, from_host, [*programs, *(root / "lib/cairn").iterdir()]))
+          + requirements(release.target, from_host, [*programs, *(root / LIBRARIES).iterdir()]))
     archive = work / f"{root.name}.tar.gz"
     run("tar", "-C", work, "--sort=name", "--owner=0", "--group=0", "--numeric-owner", f"--mtime={release.date.isoformat()}",
         "-czf", archive, root.name)

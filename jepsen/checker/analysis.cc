@@ -35,7 +35,7 @@ std::vector<std::string> KnownBugsOf(std::string_view target) {
 }
 
 bool IsKnown(const KnownBug& bug, const Header& header) {
-  return std::ranges::find(header.known_bugs, bug.name) != header.known_bugs.end();
+  return std::ranges::contains(header.known_bugs, bug.name);
 }
 
 nlohmann::ordered_json WitnessToJson(const HistoryVerdict& verdict) {

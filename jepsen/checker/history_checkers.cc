@@ -79,7 +79,7 @@ HistoryVerdict CheckContractHistory(const History& history) {
       if (operation.f != "observe" || operation.outcome != CallOutcome::kOk) continue;
       const nlohmann::json& allowed = operation.fields.at("allowed");
       const nlohmann::json& value = operation.fields.at("value");
-      if (std::find(allowed.begin(), allowed.end(), value) != allowed.end()) continue;
+      if (std::ranges::contains(allowed, value)) continue;
       analysis.Add({.rule = operation.fields.at("contract").get<std::string>(),
                     .reason = fmt::format("got {}, expected one of {}", DumpJson(value), DumpJson(allowed)),
                     .operations = {i}});
@@ -112,7 +112,7 @@ HistoryVerdict CheckUnfencedLockHistory(const History& history) {
   HistoryVerdict verdict =
       RunChecker("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
   // Expected of any lease-based lock: a paused process cannot learn that it lost the lock.
-  if (verdict.reason.find("two holders") != std::string::npos) {
+  if (verdict.reason.contains("two holders")) {
     verdict.reason += "; this is why fencing is needed (docs/applications/locks.md)";
   }
   return verdict;

@@ -89,7 +89,7 @@ absl::StatusOr<SavedSnapshot> SaveSnapshot(TortureCluster& cluster, std::size_t 
   CAIRN_ASSIGN_OR_RETURN(SavedSnapshot snapshot, VerifySnapshot(cluster, path));
   snapshot.node = node;
   snapshot.start = start;
-  snapshot.may_lack = saved->find("may lack") != std::string::npos;
+  snapshot.may_lack = saved->contains("may lack");
   if (auto state = ReadAllKeys(cluster, snapshot.revision, node); state.ok())
     snapshot.state = *std::move(state);
   return snapshot;

@@ -267,7 +267,7 @@ absl::StatusOr<std::uint64_t> TortureCluster::MemberId(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse list, client_->cluster().MemberList());
   const std::string url = nodes_[node]->config().peer_url();
   for (const pb::Member& member : list.members()) {
-    if (std::ranges::find(member.peerurls(), url) != member.peerurls().end()) return member.id();
+    if (std::ranges::contains(member.peerurls(), url)) return member.id();
   }
   return absl::NotFoundError(fmt::format("n{} is not a member", node + 1));
 }
@@ -304,7 +304,7 @@ absl::StatusOr<std::uint64_t> TortureCluster::AddLearner(std::size_t node) {
   for (const std::unique_ptr<ServerNode>& one : nodes_) {
     const std::string url = one->config().peer_url();
     const bool is_member = std::ranges::any_of(list.members(), [&](const pb::Member& member) {
-      return std::ranges::find(member.peerurls(), url) != member.peerurls().end();
+      return std::ranges::contains(member.peerurls(), url);
     });
     if (is_member) members.push_back(fmt::format("{}={}", one->config().name, url));
   }

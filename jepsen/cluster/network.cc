@@ -123,7 +123,7 @@ std::string SocketBetween(std::uint16_t port, std::uint16_t to_port) {
   for (const char* const path : {"/proc/self/net/tcp", "/proc/self/net/tcp6"}) {
     std::ifstream table(path);
     for (std::string line; std::getline(table, line);) {
-      if (line.find(from) == std::string::npos) continue;  // Avoids parsing most lines.
+      if (!line.contains(from)) continue;  // Avoids parsing most lines.
       std::istringstream fields(line);
       std::string slot, local, remote, state, queues, timer, retransmits, user, timeout, inode;
       fields >> slot >> local >> remote >> state >> queues >> timer >> retransmits >> user >> timeout >>
@@ -307,7 +307,7 @@ void Network::ApplyUpdates() {
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (!connection->out) continue;
     const auto cap_arrivals = [&](const Link* link, Pipe& pipe) {
-      if (std::ranges::find(changed, link) != changed.end()) pipe.CapArrivals(now + link->rules().delay);
+      if (std::ranges::contains(changed, link)) pipe.CapArrivals(now + link->rules().delay);
     };
     cap_arrivals(connection->forward, *connection->out);
     cap_arrivals(connection->back, *connection->in);

@@ -17,8 +17,7 @@ std::vector<std::string> ServerLog::NewLines() {
 }
 
 bool ServerLog::HasNew(std::string_view words) {
-  return std::ranges::any_of(NewLines(),
-                             [&](const std::string& line) { return line.find(words) != std::string::npos; });
+  return std::ranges::any_of(NewLines(), [&](const std::string& line) { return line.contains(words); });
 }
 
 std::string WordAfter(std::string_view line, std::string_view label) {
@@ -38,29 +37,25 @@ std::string MigrationStepIn(std::string_view line) { return WordAfter(line, " st
 bool ReportsDamage(std::string_view line) {
   for (const char* words :
        {" is corrupt", " is damaged", "to repair itself", "lacks entries that it had acknowledged"}) {
-    if (line.find(words) != std::string_view::npos) return true;
+    if (line.contains(words)) return true;
   }
   return false;
 }
 
 bool RefusesToFound(std::string_view line) {
   for (const char* words : {"lost its data", "will not found a cluster", "was removed"}) {
-    if (line.find(words) != std::string_view::npos) return true;
+    if (line.contains(words)) return true;
   }
   return false;
 }
 
-bool ReportsSplitHistory(std::string_view line) {
-  return line.find("split history") != std::string_view::npos;
-}
+bool ReportsSplitHistory(std::string_view line) { return line.contains("split history"); }
 
 bool ReportsOtherCluster(std::string_view line) {
-  return ReportsSplitHistory(line) || line.find("belongs to cluster") != std::string_view::npos;
+  return ReportsSplitHistory(line) || line.contains("belongs to cluster");
 }
 
-bool AsksForReplacement(std::string_view line) {
-  return line.find("member replace") != std::string_view::npos;
-}
+bool AsksForReplacement(std::string_view line) { return line.contains("member replace"); }
 
 void StepLog::Read() {
   for (std::size_t node = 0; node < logs_.size(); ++node) {

@@ -23,7 +23,7 @@ constexpr std::string_view kLogger = "jepsen.util";
 
 // "3<tab>:invoke<tab>:read<tab>nil", as in history.txt.
 bool IsEvent(std::string_view line) {
-  return (line[0] == ':' || (line[0] >= '0' && line[0] <= '9')) && line.find(":in") != std::string_view::npos;
+  return (line[0] == ':' || (line[0] >= '0' && line[0] <= '9')) && line.contains(":in");
 }
 
 }  // namespace
@@ -43,8 +43,7 @@ absl::StatusOr<HistoryFormat> DetectFormat(const std::string& path) {
     const std::size_t begin = line.find_first_not_of(" \t,");
     if (begin == std::string_view::npos) continue;
     line.remove_prefix(begin);
-    if (line.find(kLogger) != std::string_view::npos && line[0] != '{' && line[0] != ';')
-      return HistoryFormat::kJepsenLog;
+    if (line.contains(kLogger) && line[0] != '{' && line[0] != ';') return HistoryFormat::kJepsenLog;
     if (!unrecognized.ok()) continue;
     if (line[0] == '{') {
       const std::size_t inside = line.find_first_not_of(" \t", 1);

@@ -24,8 +24,8 @@ constexpr milliseconds kUntilHealthChanges{8000};
 
 StepLog FollowHealth(TortureCluster& cluster) {
   StepLog log([](std::string_view line) -> std::string {
-    if (line.find("this member is no longer degraded") != std::string_view::npos) return "recovered";
-    return line.find("this member is degraded") != std::string_view::npos ? "degraded" : "";
+    if (line.contains("this member is no longer degraded")) return "recovered";
+    return line.contains("this member is degraded") ? "degraded" : "";
   });
   for (std::size_t node = 0; node < cluster.size(); ++node) log.Follow(cluster.node(node).config().log);
   log.Skip();

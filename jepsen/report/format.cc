@@ -10,7 +10,7 @@ namespace {
 // Three significant digits, without trailing zeros.
 std::string ThreeDigits(double value) {
   std::string text = fmt::format("{:.{}f}", value, value < 9.995 ? 2 : value < 99.95 ? 1 : 0);
-  if (text.find('.') == std::string::npos) return text;
+  if (!text.contains('.')) return text;
   text.resize(text.find_last_not_of('0') + 1);
   if (text.back() == '.') text.pop_back();
   return text;

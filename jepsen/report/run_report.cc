@@ -104,7 +104,7 @@ constexpr std::size_t kMaxKinds = 64;  // Bounds `by_f` for a damaged history.
 
 template <std::size_t kSize>
 bool IsOneOf(std::string_view f, const std::array<std::string_view, kSize>& names) {
-  return std::find(names.begin(), names.end(), f) != names.end();
+  return std::ranges::contains(names, f);
 }
 
 // Events that result from an earlier request, and the harness's own records, have no meaningful latency.

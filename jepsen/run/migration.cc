@@ -15,7 +15,7 @@ absl::StatusOr<std::vector<StepFault>> StepFault::Select(const MigrationOptions&
                                                          std::span<const std::string_view> steps) {
   std::vector<StepFault> faults;
   for (const auto& [step, name] : options.faults) {
-    if (std::ranges::find(steps, step) == steps.end()) {
+    if (!std::ranges::contains(steps, step)) {
       return absl::InvalidArgumentError(
           fmt::format("--at {}: the steps of --way {} are {}", step, options.way, JoinText(steps, ", ")));
     }

@@ -181,7 +181,7 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> Torture::MakeCluster() {
   if (!cluster.bare) ChooseLinks();
   cluster.namespaces = namespaces_.get();
   const bool wants_small_disks = std::ranges::any_of(nemeses_.kinds, [](const NemesisKind* kind) {
-    return std::ranges::find(kind->needs, Prerequisite::kSmallDisk) != kind->needs.end();
+    return std::ranges::contains(kind->needs, Prerequisite::kSmallDisk);
   });
   if (wants_small_disks) {
     cluster.small_disks_mib = kSmallDiskMib;

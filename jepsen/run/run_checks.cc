@@ -151,8 +151,8 @@ absl::Status ScanLogs(const std::string& directory) {
     std::int64_t number = 0;
     for (std::string line; std::getline(log, line);) {
       ++number;
-      const bool crashed = std::ranges::any_of(
-          kCrashMarkers, [&](std::string_view words) { return line.find(words) != std::string::npos; });
+      const bool crashed =
+          std::ranges::any_of(kCrashMarkers, [&](std::string_view words) { return line.contains(words); });
       if (crashed) {
         return absl::InternalError(
             fmt::format("{}:{}: {}", entry.path().filename().string(), number, line.substr(0, 300)));

@@ -72,8 +72,7 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
       known = true;
       const std::string reason = UnavailableReason(kind, options, capabilities);
       if (reason.empty()) {
-        if (std::ranges::find(selection.kinds, &kind) == selection.kinds.end())
-          selection.kinds.push_back(&kind);
+        if (!std::ranges::contains(selection.kinds, &kind)) selection.kinds.push_back(&kind);
       } else if (word != kind.name) {
         selection.notes.push_back(fmt::format("without {}: {}", kind.name, reason));
       } else {

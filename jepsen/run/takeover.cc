@@ -113,7 +113,7 @@ absl::Status LiveTakeover::ChooseMajority() {
   CAIRN_RETURN_IF_ERROR(cairn_.Await("the comparison of etcd's members", kStepTimeout, [&] {
     for (ServerLog& log : logs) {
       for (const std::string& line : log.NewLines()) {
-        if (line.find("for the majority's data") != std::string::npos) advice = line;
+        if (line.contains("for the majority's data")) advice = line;
       }
     }
     return !advice.empty() || steps_.Find("download");

@@ -61,8 +61,7 @@ std::string Crypt(const std::string& password, const char* setting) {
 absl::StatusOr<std::string> HashPassword(const std::string& password, int cost) {
   if (password.size() > kMaxPasswordBytes)
     return absl::InvalidArgumentError("bcrypt: password length exceeds 72 bytes");
-  if (password.find('\0') != std::string::npos)
-    return absl::InvalidArgumentError("bcrypt: password contains a zero byte");
+  if (password.contains('\0')) return absl::InvalidArgumentError("bcrypt: password contains a zero byte");
   std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> salt{};
   std::string hash;
   if (::crypt_gensalt_rn("$2b$", static_cast<unsigned>(cost), nullptr, 0, salt.data(), salt.size()) !=
@@ -77,7 +76,7 @@ bool PasswordMatches(std::string_view password, std::string_view hash) {
   const std::optional<HashParts> parts = SplitHash(hash);
   // A hash imported from etcd 3.4 may be of a truncated password.
   password = password.substr(0, kMaxPasswordBytes);
-  if (!parts || password.find('\0') != std::string_view::npos) return false;
+  if (!parts || password.contains('\0')) return false;
   // libxcrypt's variants "a" and "x" differ from Go's on some bytes above 127.
   const std::string given =
       Crypt(std::string(password), fmt::format("$2b${:02}${}", parts->cost, parts->salt).c_str());

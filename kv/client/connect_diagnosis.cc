@@ -34,9 +34,7 @@ constexpr char kUnknownToServer[] = "the server does not trust its CA";
 constexpr char kNothingInCommon[] = "no TLS version or cipher suite is common to client and server";
 constexpr char kAdviceWithoutTlsCause[] = "check that a node is running there, or name another endpoint";
 
-bool Mentions(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
+bool Mentions(std::string_view text, std::string_view part) { return text.contains(part); }
 
 // "failed to connect to all addresses; last error: CODE: ADDRESS: ...: Connection refused"
 std::string LastPartOf(std::string_view error) {

@@ -46,7 +46,7 @@ absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text, const TlsCredentia
     return Bad(text, "the scheme must be http, https, unix or unixs");
   }
   if (address.ends_with('/')) address.remove_suffix(1);
-  if (address.find('/') != std::string_view::npos) return Bad(text, "expected host:port");
+  if (address.contains('/')) return Bad(text, "expected host:port");
   const std::size_t colon = address.rfind(':');
   if (colon == std::string_view::npos || colon == 0) {
     return Bad(text, "expected host:port, for example 127.0.0.1:2379");

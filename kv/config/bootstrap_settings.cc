@@ -78,9 +78,9 @@ absl::Status CheckFollowCombination(const FlagValues& flags) {
 absl::StatusOr<std::vector<Url>> ParseSourceUrls(const std::string& list, bool tls) {
   std::string urls;
   for (std::string& entry : SplitAtCommas(list)) {
-    if (entry.find('@') != std::string::npos && !entry.starts_with("unix"))
+    if (entry.contains('@') && !entry.starts_with("unix"))
       return absl::InvalidArgumentError("a URL must not have a login; use --follow-etcd-user");
-    if (entry.find("://") == std::string::npos) urls += tls ? "https://" : "http://";
+    if (!entry.contains("://")) urls += tls ? "https://" : "http://";
     if (entry.ends_with('/')) entry.pop_back();
     urls += entry + ",";
   }

@@ -171,7 +171,7 @@ class ConfigReader {
     if (value.empty()) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(std::string text, FlagText(*flag, value));
     // A NUL would truncate a path or a host name.
-    if (text.find('\0') != std::string::npos) return ErrorInLine(line, "the value has a NUL character");
+    if (text.contains('\0')) return ErrorInLine(line, "the value has a NUL character");
     settings[name] = {.value = std::move(text), .line = line};
     return absl::OkStatus();
   }

@@ -371,7 +371,7 @@ absl::Status ApplyBackupFlags(const FlagValues& flags, Settings& settings) {
     return absl::OkStatus();
   }
   BackupSettings backup{.directory = flags.Text("backup-dir", "")};
-  if (backup.directory.find("://") != std::string::npos)
+  if (backup.directory.contains("://"))
     return InvalidSetting("--backup-dir must be a directory, not a URL; --archive takes one");
   CAIRN_RETURN_IF_ERROR(CheckOutsideOfData("backup-dir", backup.directory, settings));
   CAIRN_RETURN_IF_ERROR(ApplyAtLeastOneSecond(flags, "backup-interval", backup.interval));

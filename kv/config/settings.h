@@ -79,7 +79,7 @@ struct ArchiveSettings {
 
 // What a new self-managed cluster begins with.
 struct RestoreSettings {
-  [[nodiscard]] bool is_archive() const { return source.find("://") != std::string::npos; }
+  [[nodiscard]] bool is_archive() const { return source.contains("://"); }
 
   std::string source;  // A snapshot's path, or an archive's URL.
   std::string key_file;

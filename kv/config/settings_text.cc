@@ -41,9 +41,8 @@ std::string_view TrimQuotes(std::string_view text) {
 }
 
 bool IsAlphanumericOr(std::string_view text, std::string_view others) {
-  return std::ranges::all_of(text, [&](char each) {
-    return absl::ascii_isalnum(each) || others.find(each) != std::string_view::npos;
-  });
+  return std::ranges::all_of(text,
+                             [&](char each) { return absl::ascii_isalnum(each) || others.contains(each); });
 }
 
 bool HasControlCharacter(std::string_view text) { return std::ranges::any_of(text, absl::ascii_iscntrl); }

@@ -23,7 +23,7 @@ std::vector<std::string> LogOutputsOf(const std::string& list) {
     // Under systemd these are sockets, which cannot be opened by path.
     if (output == "default" || output == "/dev/stderr") output = "stderr";
     if (output == "/dev/stdout") output = "stdout";
-    if (std::ranges::find(outputs, output) == outputs.end()) outputs.push_back(std::move(output));
+    if (!std::ranges::contains(outputs, output)) outputs.push_back(std::move(output));
   }
   if (outputs.empty()) outputs.emplace_back("stderr");
   return outputs;

@@ -50,7 +50,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   const std::string scheme = absl::AsciiStrToLower(std::string(parts->scheme));
   const std::string normalized = fmt::format("{}://{}", scheme, parts->rest);
   const bool tls = scheme.ends_with('s');
-  if (parts->rest.find("://") != std::string_view::npos) return wrong("separate URLs with commas");
+  if (parts->rest.contains("://")) return wrong("separate URLs with commas");
   if (scheme == "unix" || scheme == "unixs") {
     if (parts->rest.empty()) return wrong("the path of the socket is missing");
     return Url{.host = "localhost", .text = normalized, .tls = tls, .path = std::string(parts->rest)};
@@ -58,8 +58,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   if (scheme != "http" && scheme != "https") return wrong("the scheme must be http, https, unix or unixs");
   if (parts->has_path) return wrong("it must not have a path");
   if (!parts->port_text || parts->port_text->ends_with(']')) return wrong("the port is missing");
-  if (!parts->bracketed && parts->host.find(':') != std::string_view::npos)
-    return wrong("an IPv6 address stands in brackets");
+  if (!parts->bracketed && parts->host.contains(':')) return wrong("an IPv6 address stands in brackets");
   if (std::ranges::any_of(parts->host, [](unsigned char c) { return c == ' ' || absl::ascii_iscntrl(c); }))
     return wrong("the host has a space or a control character");
   if (!parts->port) return wrong("the port is not a number up to 65535");
@@ -70,7 +69,7 @@ absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text) {
   std::vector<Url> urls;
   for (const std::string& part : SplitAtCommas(text)) {
     CAIRN_ASSIGN_OR_RETURN(Url url, ParseUrl(part));
-    if (std::ranges::find(urls, url) == urls.end()) urls.push_back(std::move(url));
+    if (!std::ranges::contains(urls, url)) urls.push_back(std::move(url));
   }
   if (urls.empty()) return absl::InvalidArgumentError("the list has no URL");
   return urls;
@@ -136,8 +135,7 @@ absl::StatusOr<ObjectUrl> ParseFileUrl(std::string_view rest) {
 
 absl::StatusOr<ObjectUrl> ParseBucketUrl(std::string_view rest) {
   ObjectUrl url{.bucket = std::string(rest.substr(0, rest.find('/'))), .path = ""};
-  if (!IsObjectName(url.bucket) || !IsAlphanumericOr(url.bucket, ".-_") ||
-      rest.find('?') != std::string_view::npos) {
+  if (!IsObjectName(url.bucket) || !IsAlphanumericOr(url.bucket, ".-_") || rest.contains('?')) {
     return absl::InvalidArgumentError(
         "an S3 URL is s3://BUCKET/PREFIX; the server, region and credentials come from AWS_ENDPOINT_URL and "
         "the other AWS_* variables");
@@ -174,8 +172,7 @@ absl::StatusOr<ObjectUrl> ParseObjectUrl(std::string_view text) {
 
 bool IsObjectName(std::string_view name) {
   const std::string path = "/" + std::string(name) + "/";
-  return path.find("//") == std::string::npos && path.find("/.") == std::string::npos &&
-         !HasControlCharacter(name);
+  return !path.contains("//") && !path.contains("/.") && !HasControlCharacter(name);
 }
 
 }  // namespace cairn::kv

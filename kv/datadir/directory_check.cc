@@ -20,7 +20,7 @@ namespace {
 // Skips duplicates: a damaged segment is found both by its own check and by the recovery of the whole log.
 void AddDamage(DirectoryCheck& check, const std::string& where, const absl::Status& status) {
   std::string message = fmt::format("{}/{}", where, MessageOf(status));
-  if (std::ranges::find(check.damage, message) == check.damage.end()) {
+  if (!std::ranges::contains(check.damage, message)) {
     check.damage.push_back(std::move(message));
   }
 }

@@ -28,7 +28,7 @@ std::vector<Alarm> Alarms::Reported() const {
   std::vector<Alarm> reported = raised;
   for (const raft::NodeId id : quarantined) {
     const Alarm corrupt{.member = id.value(), .type = AlarmType::kCorrupt};
-    if (std::ranges::find(raised, corrupt) == raised.end()) reported.push_back(corrupt);
+    if (!std::ranges::contains(raised, corrupt)) reported.push_back(corrupt);
   }
   return reported;
 }

@@ -16,7 +16,7 @@ const MemberInfo* Members::Find(raft::NodeId id) const {
 
 bool Members::HasPeerUrl(std::string_view url, raft::NodeId except) const {
   return std::ranges::any_of(members, [&](const MemberInfo& member) {
-    return member.id != except && std::ranges::find(member.peer_urls, url) != member.peer_urls.end();
+    return member.id != except && std::ranges::contains(member.peer_urls, url);
   });
 }
 

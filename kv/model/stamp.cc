@@ -108,7 +108,7 @@ std::optional<absl::Duration> TakeDurationTerm(std::string_view& rest) {
   const std::string name = absl::AsciiStrToLower(unit);
   DurationUnit found{.names = {}, .unit = name.c_str()};
   for (const DurationUnit& each : kDurationUnits) {
-    if (each.names.find(" " + name + " ") != std::string_view::npos) found = each;
+    if (each.names.contains(" " + name + " ")) found = each;
   }
   absl::Duration term;
   return absl::ParseDuration(digits + found.unit, &term) ? std::optional(term * found.factor) : std::nullopt;
@@ -135,7 +135,7 @@ absl::StatusOr<Moment> ParseMoment(std::string_view text) {
   text = text.substr(0, text.find_last_not_of(kSpace) + 1);
   if (text == "now") return std::chrono::milliseconds(0);
   const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  if (digits == 0 || text.find('\0') != std::string_view::npos)
+  if (digits == 0 || text.contains('\0'))
     return BadMoment(text, fmt::format("is not a moment: {}", kMomentForms));
   if (digits == text.size()) return ParseRevisionMoment(text);
   return text[digits] == '-' ? ParseTimeMoment(text) : ParseDurationMoment(text);

@@ -11,7 +11,7 @@ namespace {
 // Tags and lengths have 32 bits; protobuf rejects longer encodings.
 constexpr std::size_t kMaxVarint32Bytes = 5;
 
-// These two functions return the number of bytes consumed, or 0 on error. GCC 12 would pass a std::optional
+// These two functions return the number of bytes consumed, or 0 on error. GCC would pass a std::optional
 // through memory, which stalls the CPU on every field.
 std::size_t ConsumeFixed(std::string_view& bytes, std::size_t size, std::uint64_t& value) {
   if (bytes.size() < size) return 0;

@@ -36,7 +36,7 @@ std::string DescribeOtherAddress(const Situation& situation) {
   const std::vector<std::string>& urls = situation.options.peer_urls;
   const MemberInfo* const own = situation.members().Find(situation.self());
   const auto is_wildcard = [](const std::string& url) {
-    return url.find("//0.0.0.0:") != std::string::npos || url.find("//[::]:") != std::string::npos;
+    return url.contains("//0.0.0.0:") || url.contains("//[::]:");
   };
   if (own == nullptr || SharePeerUrl(*own, {.peer_urls = urls}) || std::ranges::all_of(urls, is_wildcard))
     return "";

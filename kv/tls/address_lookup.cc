@@ -121,7 +121,7 @@ bool MatchesReverseLookup(const std::vector<std::string>& names, const std::stri
 
 bool MatchesForwardLookup(const std::vector<std::string>& names, const std::string& address) {
   return std::ranges::any_of(names, [&](const std::string& name) {
-    return !name.starts_with("*.") && name.find('\0') == std::string::npos &&
+    return !name.starts_with("*.") && !name.contains('\0') &&
            std::ranges::count(LookUp(name, NI_NUMERICHOST), address) > 0;
   });
 }

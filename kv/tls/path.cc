@@ -16,7 +16,7 @@ namespace {
 using Covers = bool (*)(const std::string& constraint, const std::string& name);
 
 bool IsWellFormedDomain(const std::string& name) {
-  return !name.starts_with('.') && !name.ends_with('.') && name.find("..") == std::string::npos &&
+  return !name.starts_with('.') && !name.ends_with('.') && !name.contains("..") &&
          std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
 }
 
@@ -102,7 +102,7 @@ bool NameConstraints::Permit(const AlternativeNames& names) const {
     return allowed(&AlternativeNames::addresses, name, CoversAddress, CoversAddress);
   };
   const auto email = [&](const std::string& name) {
-    return name.find('@') != std::string::npos && IsWellFormedDomain(DomainOfEmail(name)) &&
+    return name.contains('@') && IsWellFormedDomain(DomainOfEmail(name)) &&
            allowed(&AlternativeNames::emails, name, CoversEmail, CoversEmail);
   };
   const auto uri = [&](const std::string& name) {

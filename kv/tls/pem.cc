@@ -31,7 +31,7 @@ class PemSplitter {
     if (line.starts_with(kPemBegin)) return Begin(line.substr(kPemBegin.size()));
     if (!open_) return;
     if (line.starts_with(kPemEnd)) return End(line.substr(kPemEnd.size()));
-    if (base64_.empty() && line.find(':') != std::string_view::npos) {  // A header.
+    if (base64_.empty() && line.contains(':')) {  // A header.
       open_->encrypted = open_->encrypted || line.ends_with("ENCRYPTED");
       return;
     }

@@ -15,7 +15,7 @@ bool IsWeakCipherSuite(const std::string& suite) {
   static constexpr std::array<std::string_view, 5> kWeak = {
       "TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA",
       "TLS_RSA_WITH_3DES_EDE_CBC_SHA", "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
-  return std::ranges::find(kWeak, suite) != kWeak.end();
+  return std::ranges::contains(kWeak, suite);
 }
 
 absl::StatusOr<Protocol> ProtocolOf(const Policy& policy) {

@@ -34,7 +34,7 @@ absl::StatusOr<std::string> DecodeText(std::string_view bytes, Lines lines) {
   }
   if (lines == Lines::kVerbatim) return text;
   absl::StrReplaceAll({{"\r\n", "\n"}, {"\r", "\n"}}, &text);
-  if (text.find(kByteOrderMark) == std::string::npos) return text;
+  if (!text.contains(kByteOrderMark)) return text;
   return absl::StrJoin(absl::StrSplit(text, '\n'), "\n", [](std::string* out, absl::string_view line) {
     out->append(SkipByteOrderMarks({line.data(), line.size()}));
   });

@@ -27,7 +27,7 @@ inline std::optional<UrlParts> SplitUrl(std::string_view text) {
   url.rest = text.substr(separator + 3);
   std::string_view address = url.rest;
   if (address.ends_with('/')) address.remove_suffix(1);
-  url.has_path = address.find('/') != std::string_view::npos;
+  url.has_path = address.contains('/');
   const std::size_t colon = address.rfind(':');
   if (colon == std::string_view::npos) return url;
 

@@ -210,7 +210,7 @@ absl::StatusOr<std::unique_ptr<PosixDisk>> PosixDisk::Open(std::string directory
 std::string PosixDisk::PathOf(std::string_view name) const { return fmt::format("{}/{}", directory_, name); }
 
 absl::StatusOr<std::unique_ptr<File>> PosixDisk::Open(std::string_view name, OpenOptions options) {
-  CAIRN_ASSERT(name.find('/') == std::string_view::npos, "name={}", name);
+  CAIRN_ASSERT(!name.contains('/'), "name={}", name);
   const int flags = (options.read_only ? O_RDONLY : O_RDWR) | (options.create ? O_CREAT : 0) |
                     (options.exclusive ? O_EXCL : 0) | O_CLOEXEC;
   const std::string name_copy(name);

@@ -449,7 +449,7 @@ absl::Status CheckSealedSegment(Disk& disk, const std::string& name) {
   if (status.ok()) return status;
   // The file may have been recycled during the check. It is renamed before it is overwritten.
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> sealed, SealedSegments(disk));
-  return std::ranges::find(sealed, name) == sealed.end() ? absl::OkStatus() : status;
+  return !std::ranges::contains(sealed, name) ? absl::OkStatus() : status;
 }
 
 absl::StatusOr<std::string> OpenSegment(const Disk& disk) {

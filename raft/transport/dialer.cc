@@ -117,7 +117,7 @@ ReachabilityProbe::Result ClassifyProbe(const grpc::Status& status) {
   }
   if (status.error_code() != grpc::StatusCode::UNAVAILABLE) return ReachabilityProbe::Result::kAlive;
   // A DNS failure does not show that the peer is down.
-  const bool no_address = status.error_message().find("DNS") != std::string::npos;
+  const bool no_address = status.error_message().contains("DNS");
   return no_address ? ReachabilityProbe::Result::kUnknown : ReachabilityProbe::Result::kRefused;
 }
 

@@ -35,17 +35,16 @@ constexpr std::chrono::milliseconds kMaxProbeRetryDelay{2560};
 
 Environment::Severity SeverityOfRejection(std::string_view reason, NodeId self) {
   // A member at its predecessor's URL dials itself until it has learnt of the removal.
-  const bool reached_itself =
-      reason.starts_with(fmt::format("member {:x} looks for ", self)) &&
-      reason.find(fmt::format("where member {:x} listens", self)) != std::string_view::npos;
-  const bool is_usual = reached_itself || reason.ends_with(kAlreadyConnected) ||
-                        reason.find(kConnectedElsewhere) != std::string_view::npos;
+  const bool reached_itself = reason.starts_with(fmt::format("member {:x} looks for ", self)) &&
+                              reason.contains(fmt::format("where member {:x} listens", self));
+  const bool is_usual =
+      reached_itself || reason.ends_with(kAlreadyConnected) || reason.contains(kConnectedElsewhere);
   return is_usual ? Environment::Severity::kInfo : Environment::Severity::kWarning;
 }
 
 // The peer protocol carries a rejection only as the text of CheckHello(), so those words must stay.
 Environment::Topic TopicOfRejection(std::string_view reason, NodeId self) {
-  const auto has = [&](std::string_view words) { return reason.find(words) != std::string_view::npos; };
+  const auto has = [&](std::string_view words) { return reason.contains(words); };
   if (has(" looks for member ")) return Environment::Topic::kOtherMemberAtUrl;
   return has(fmt::format("member {:x} belongs to cluster ", self))
              ? Environment::Topic::kRejectedByOtherCluster

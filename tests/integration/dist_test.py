@@ -96,6 +96,7 @@ class DistTest(unittest.TestCase):
                 self.assertIn({"name": "cairn:linkage", "value": linkage}, components[name]["properties"])
                 self.assertTrue(f"\n{name} {components[name]['version']} (" in notices, name)
         self.assertNotIn("googletest", components)
+        self.assertEqual(components["gcc"]["purl"], "pkg:generic/gcc@" + run("c++", "-dumpfullversion").strip())
 
     @unittest.skipUnless((TOOLS / "python3").exists(), "DEPLOY_TOOLS_BIN has no python3")
     def test_the_sbom_fits_the_cyclonedx_schema(self):

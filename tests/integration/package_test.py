@@ -57,7 +57,7 @@ class PackageTest(unittest.TestCase):
         met = ["", "0.1", "0.1.0", "0.3", VERSION, f"{VERSION} EXACT", "0.1...<1", f"0.1...{VERSION}"]
         unmet = ["0.1.0 EXACT", "0.1...<0.2", f"{VERSION}.1", "1"]
         self.app.mkdir()
-        (self.app / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(app LANGUAGES CXX)\n" + "".join(
+        (self.app / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(app LANGUAGES CXX)\n" + "".join(
             f'find_package(cairn {request} QUIET PATHS "{self.prefix}" NO_DEFAULT_PATH)\n'
             f'if(cairn_FOUND)\n  message(STATUS "met [{request}]")\nendif()\n' for request in met + unmet), encoding="utf-8")
         printed = run("cmake", "-G", "Ninja", "-S", self.app, "-B", self.app / "build")

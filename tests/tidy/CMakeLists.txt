@@ -26,6 +26,6 @@ set_tests_properties(tidy.cycles tidy.deadlines tidy.links tidy.manual tidy.incl
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)
   add_library(cairn_tidy_plugins MODULE EXCLUDE_FROM_ALL own_declarations.cc sources_apart.cc)
-  target_include_directories(cairn_tidy_plugins SYSTEM PRIVATE /usr/lib/llvm-19/include)
+  target_include_directories(cairn_tidy_plugins SYSTEM PRIVATE /usr/lib/llvm-22/include)
   target_compile_options(cairn_tidy_plugins PRIVATE -O0)
 endif()

@@ -1,6 +1,6 @@
 // A plugin for clang-tidy: its checks look at our own files only.
 //
-// Left alone, clang-tidy 19 walks all that a file includes, finds what there is to find in gRPC and the
+// Left alone, clang-tidy walks all that a file includes, finds what there is to find in gRPC and the
 // standard library, and throws that away: four of five seconds. clangd narrows the walk in the same way.
 // Checks can still look up the types and functions that our code uses; only the walk gets shorter.
 #include <clang/AST/ASTConsumer.h>

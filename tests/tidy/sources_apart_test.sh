@@ -22,7 +22,7 @@ printf '#include "%s"\n' first.cc second.cc >group.cc
 # verdict SECOND_SOURCE: what is said of the two together; empty if they are fine.
 verdict() {
   echo "$1" >second.cc
-  clang-tidy-19 -load "$plugin" --config '{Checks: "-*,modernize-use-nullptr"}' --quiet group.cc -- -std=c++20 2>/dev/null || true
+  clang-tidy-22 -load "$plugin" --config '{Checks: "-*,modernize-use-nullptr"}' --quiet group.cc -- -std=c++23 2>/dev/null || true
 }
 # refused TEXT SECOND_SOURCE
 refused() { [[ $(verdict "$2") == *"$1"* ]] || { echo "not refused with '$1': $2" >&2; exit 1; }; }

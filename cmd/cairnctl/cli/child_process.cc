@@ -20,7 +20,7 @@ namespace cairn::ctl {
 namespace {
 
 bool ProgramExists(const std::string& program) {
-  if (program.find('/') != std::string::npos) return access(program.c_str(), F_OK) == 0;
+  if (program.contains('/')) return access(program.c_str(), F_OK) == 0;
   const char* const path = std::getenv("PATH");  // NOLINT(concurrency-mt-unsafe): no thread changes it.
   const std::vector<std::string> directories = absl::StrSplit(path == nullptr ? "" : path, ':');
   return !program.empty() && std::ranges::any_of(directories, [&](const std::string& directory) {
@@ -30,7 +30,7 @@ bool ProgramExists(const std::string& program) {
 
 std::string StartErrorText(const std::string& program, const std::vector<std::string>& variables, int error) {
   const bool exists = ProgramExists(program);
-  if (!exists && program.find('/') == std::string::npos && (error == ENOENT || error == EACCES)) {
+  if (!exists && !program.contains('/') && (error == ENOENT || error == EACCES)) {
     return fmt::format("exec: {}: executable file not found in $PATH", Quoted(program));
   }
   std::string text = fmt::format("fork/exec {}: {}", program, absl::AsciiStrToLower(strerrordesc_np(error)));

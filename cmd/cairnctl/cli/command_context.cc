@@ -182,7 +182,7 @@ std::string AdviceForRejection(std::string_view message) {
   };
   if (message == "EOF") return "end each of the transaction's three parts with an empty line";
   for (const Entry& entry : kEntries) {
-    if (message.find(entry.part) != std::string_view::npos) return entry.advice;
+    if (message.contains(entry.part)) return entry.advice;
   }
   return "";
 }

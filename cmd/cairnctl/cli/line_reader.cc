@@ -32,12 +32,12 @@ std::optional<std::string> InputLineReader::Next() {
   if (std::ferror(file_) != 0) return Fail("cannot be read: " + ErrnoText(errno));
   if (c == EOF && line.empty()) return std::nullopt;
   if (mode_ == Mode::kRaw) return line;
-  if (HasUtf16ByteOrderMark(line) || line.find('\0') != std::string::npos) {
+  if (HasUtf16ByteOrderMark(line) || line.contains('\0')) {
     return Fail("is UTF-16 or binary: save the input as UTF-8");
   }
   std::string text = DecodeText(line).value_or("");
   while (text.ends_with('\n')) text.pop_back();
-  if (text.find('\n') != std::string::npos) {
+  if (text.contains('\n')) {
     return Fail("contains a carriage return: save the input with LF or CRLF line ends");
   }
   return text;

@@ -79,7 +79,7 @@ absl::Status RunContextAdd(CommandContext& context, const Arguments& arguments) 
     added = file.contexts.insert_or_assign(name, settings).second;
     return absl::OkStatus();
   }));
-  if (!options.password.empty() || options.user.find(':') != std::string::npos)
+  if (!options.password.empty() || options.user.contains(':'))
     context.Err("The password is not stored. Commands ask for it, or read CAIRNCTL_PASSWORD.\n");
   return context.Write(fmt::format("Context {} {}. To make it the default: cairnctl context use {}\n",
                                    Quoted(name), added ? "added" : "replaced", kv::ShellWord(name)));

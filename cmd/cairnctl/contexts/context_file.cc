@@ -40,7 +40,7 @@ absl::StatusOr<YamlEntries> EntriesOfMapping(const kv::YamlNode& node) {
 bool IsPrintableSetting(const std::string& text) { return !text.empty() && Printable(text) == text; }
 
 absl::Status CheckContextSetting(const std::string& flag, const std::string& value) {
-  if (flag == "password" || (flag == "user" && value.find(':') != std::string::npos))
+  if (flag == "password" || (flag == "user" && value.contains(':')))
     return BadArguments("a context holds no password; cairnctl asks for it, or reads CAIRNCTL_PASSWORD");
   if (std::ranges::count(kContextFlags, flag) == 0)
     return BadArguments(

@@ -24,8 +24,7 @@ constexpr std::chrono::milliseconds kDaemonPollInterval{5};
 // The main thread is a zombie while the others still hold the process's files.
 bool ProcessHasExited(pid_t pid) {
   const std::string status = ReadSmallFile(fmt::format("/proc/{}/status", pid));
-  return status.empty() || (status.find("\nState:\tZ") != std::string::npos &&
-                            status.find("\nThreads:\t1\n") != std::string::npos);
+  return status.empty() || (status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"));
 }
 
 // A command line reads as empty during execve() and exit(), so this waits for either to finish.

@@ -31,7 +31,7 @@ void UnsetMemberSettings() {
   for (const auto& variable : kv::ReadEnvironment()) {
     const std::string& name = variable.first;
     if (!name.starts_with("ETCD_") && !name.starts_with("CAIRN_")) continue;
-    const auto matches = [&](const char* part) { return name.find(part) != std::string::npos; };
+    const auto matches = [&](const char* part) { return name.contains(part); };
     // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread has started yet.
     if (std::ranges::none_of(kInheritedSettings, matches)) unsetenv(name.c_str());
   }

@@ -199,8 +199,7 @@ std::string Base64(std::string_view bytes) { return absl::Base64Escape({bytes.da
 
 std::string QuotedUnlessPlain(std::string_view bytes) {
   const std::string quoted = Quoted(bytes);
-  const bool plain =
-      quoted.size() == bytes.size() + 2 && bytes != "-" && bytes.find(' ') == std::string_view::npos;
+  const bool plain = quoted.size() == bytes.size() + 2 && bytes != "-" && !bytes.contains(' ');
   return plain ? std::string(bytes) : quoted;
 }
 

@@ -112,7 +112,7 @@ bool IsJsonContainer(std::string_view text) {
   const std::size_t first = text.find_first_not_of(kJsonSpace);
   if (first == std::string_view::npos || (text[first] != '{' && text[first] != '[')) return false;
   // The library takes a NUL for the end of its input.
-  return text.find('\0') == std::string_view::npos && IsValidJson(text);
+  return !text.contains('\0') && IsValidJson(text);
 }
 
 // A whole string, or else one character. REQUIRES: `rest` is the end of valid JSON.
@@ -140,7 +140,7 @@ std::optional<std::string> LayOutJson(std::string_view text, JsonLayout layout) 
   while (!text.empty()) {
     const std::string_view piece = FirstJsonPiece(text);
     text.remove_prefix(piece.size());
-    if (kJsonSpace.find(piece[0]) != std::string_view::npos) continue;
+    if (kJsonSpace.contains(piece[0])) continue;
     if (layout == JsonLayout::kIndented) {
       const bool opened = out.ends_with('{') || out.ends_with('[');
       const bool closes = piece == "}" || piece == "]";

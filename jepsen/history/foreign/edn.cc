@@ -66,7 +66,7 @@ void EdnReader::CountLines() {
 
 bool EdnReader::SkipSpace(std::size_t depth) {
   while (true) {
-    while (at_ < text_.size() && kSpace.find(text_[at_]) != std::string_view::npos) ++at_;
+    while (at_ < text_.size() && kSpace.contains(text_[at_])) ++at_;
     if (at_ < text_.size() && text_[at_] == ';') {
       while (at_ < text_.size() && text_[at_] != '\n') ++at_;
     } else if (text_.substr(at_, 2) == "#_") {  // Discards the next value.
@@ -153,7 +153,7 @@ void EdnReader::ReadWord(std::string& text) {
   const std::size_t begin = at_;
   // A character literal may be a delimiter: \(
   if (at_ < text_.size() && text_[at_] == '\\') at_ += 2;
-  while (at_ < text_.size() && kEndsWord.find(text_[at_]) == std::string_view::npos) ++at_;
+  while (at_ < text_.size() && !kEndsWord.contains(text_[at_])) ++at_;
   at_ = at_ < text_.size() ? at_ : text_.size();
   text = text_.substr(begin, at_ - begin);
 }

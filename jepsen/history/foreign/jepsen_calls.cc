@@ -58,9 +58,8 @@ absl::Status JepsenShape::CheckValues() const {
 
 absl::StatusOr<JepsenModel> JepsenShape::model() const {
   const auto only = [this](std::initializer_list<std::string_view> names) {
-    return std::all_of(f_.begin(), f_.end(), [names](const std::string& f) {
-      return std::find(names.begin(), names.end(), f) != names.end();
-    });
+    return std::all_of(f_.begin(), f_.end(),
+                       [names](const std::string& f) { return std::ranges::contains(names, f); });
   };
   if (only({"read", "write", "cas", "delete"})) return JepsenModel::kCasRegister;
   if (only({"get", "put", "append"})) return JepsenModel::kAppend;

@@ -58,7 +58,7 @@ absl::Status ReadLog(const std::string& path, absl::FunctionRef<absl::Status(Jep
   CAIRN_ASSIGN_OR_RETURN(FileLineReader reader, FileLineReader::Open(path));
   while (reader.Next()) {
     std::string_view line = FromProcessOn(reader.line());
-    if (reader.line().find('\0') != std::string_view::npos) {
+    if (reader.line().contains('\0')) {
       return reader.ErrorHere("a NUL byte: the file is damaged, or a part of it is UTF-16");
     }
     JepsenEvent event{.process = std::string(TakeWord(line)), .type = {}, .f = {}};

@@ -230,7 +230,7 @@ class SplitHistory final : public LostMajority {
     return cluster.Retry([&]() -> absl::Status {
       CAIRN_ASSIGN_OR_RETURN(const std::string findings,
                              Cairnctl(cluster, node).Output({"doctor", "-w", "json"}));
-      if (findings.find("\"split-history\"") != std::string::npos) return absl::OkStatus();
+      if (findings.contains("\"split-history\"")) return absl::OkStatus();
       return absl::InternalError(fmt::format("doctor does not find split-history at n{}", node + 1));
     });
   }

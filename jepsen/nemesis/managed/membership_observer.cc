@@ -27,9 +27,9 @@ constexpr auto kMembershipSteps = std::to_array<std::pair<const char*, const cha
 }  // namespace
 
 std::string MembershipStepIn(std::string_view line) {
-  if (line.find("founding a new cluster") != std::string_view::npos) return "found";
+  if (line.contains("founding a new cluster")) return "found";
   for (const auto& [step, words] : kMembershipSteps) {
-    if (line.find(words) != std::string_view::npos) return step;
+    if (line.contains(words)) return step;
   }
   return "";
 }

@@ -194,10 +194,10 @@ absl::StatusOr<bool> OperatorFault::DoctorFindsCopy(std::size_t node) {
   std::string report;
   CAIRN_RETURN_IF_ERROR(cluster_->Retry([&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(report, Cairnctl(*cluster_, node).Output({"doctor", "-w", "json"}));
-    if (report.find("\"findings\"") != std::string::npos) return absl::OkStatus();
+    if (report.contains("\"findings\"")) return absl::OkStatus();
     return absl::UnavailableError("doctor gives no report: " + report);
   }));
-  return report.find("\"copy\"") != std::string::npos;
+  return report.contains("\"copy\"");
 }
 
 absl::Status OperatorFault::Poll() {

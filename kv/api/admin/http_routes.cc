@@ -38,7 +38,7 @@ HttpResponse JsonResponse(const nlohmann::ordered_json& json) {
 }
 
 bool Contains(const std::vector<std::string>& names, const std::string& name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
+  return std::ranges::contains(names, name);
 }
 
 // "/readyz/name" with "/readyz/" gives "name"; nothing if it is another path.
@@ -211,8 +211,7 @@ void HttpRoutes::Checks(const HttpRequest& request, std::vector<std::string> nam
     if (!all_ok) return respond({.status = 503, .body = lines, .headers = {}});
     respond({.body = verbose ? lines + "ok\n" : "ok\n", .headers = {}});
   };
-  const bool linearizable =
-      std::find(names.begin(), names.end(), std::string(kLinearizableRead)) != names.end();
+  const bool linearizable = std::ranges::contains(names, std::string(kLinearizableRead));
   if (!linearizable) return finish("");
   const MemberHealth health = backend_.health();
   if (!health.running.ok()) return finish(FailureOf(health.running));

@@ -47,9 +47,6 @@ class FrameStack {
 // A coroutine that yields a status. It starts when awaited, so its reference parameters must outlive the
 // Task. Its first parameter (or `*this`) provides the frame through frames(). A plain function may return a
 // status as a finished Task, which needs no frame.
-//
-// GCC 12 miscompiles non-trivial temporaries in a co_await expression, and co_await in a condition: use named
-// locals (docs/internals/api.md).
 class [[nodiscard]] Task {
  public:
   struct Promise;

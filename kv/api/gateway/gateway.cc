@@ -129,7 +129,7 @@ ClientMetadata MetadataOf(const HttpRequest& request) {
     } else if (name != "authorization" && name != "traceparent") {
       continue;
     }
-    if (std::find(kNames.begin(), kNames.end(), name) != kNames.end()) metadata.Set(name, value);
+    if (std::ranges::contains(kNames, name)) metadata.Set(name, value);
   }
   return metadata;
 }

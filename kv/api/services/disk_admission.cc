@@ -97,7 +97,7 @@ std::string ArgumentsOfDel(const DeletedKeys& keys) {
   const auto& range = std::get<KeyRange>(keys);
   if (range.unbounded && range.begin == std::string(1, '\0')) return "--from-key ''";
   const std::string bounds = range.begin + range.end;
-  if (bounds.size() > kMaxBytesOfBounds || bounds.find('\0') != std::string::npos) return "";
+  if (bounds.size() > kMaxBytesOfBounds || bounds.contains('\0')) return "";
   if (range.unbounded) return "--from-key -- " + ShellWord(range.begin);
   return fmt::format("-- {} {}", ShellWord(range.begin), ShellWord(range.end));
 }

@@ -42,7 +42,7 @@ void DescribePort(const std::vector<ListenAddress>& addresses, bool is_peer_port
   for (const ListenAddress& address : addresses) {
     if (!address.path.empty() || ResolvesToLoopback(address.host)) continue;
     auto& exposure = *details.mutable_exposure();
-    const bool ipv6 = address.host.find(':') != std::string::npos;
+    const bool ipv6 = address.host.contains(':');
     const std::string text =
         ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
              : fmt::format("{}:{}", address.host.empty() ? "*" : address.host, address.port);

@@ -88,7 +88,7 @@ absl::Status NodeArchive::Open(const Settings& settings) {
   if (!settings.archive) return absl::OkStatus();
   url_ = settings.archive->url;
   // cairnctl reads it from another working directory.
-  if (url_.find(':') == std::string::npos) url_ = std::filesystem::absolute(url_, error);
+  if (!url_.contains(':')) url_ = std::filesystem::absolute(url_, error);
   CAIRN_ASSIGN_OR_RETURN(objects_, recovery::OpenObjectStore(
                                        {.url = url_,
                                         .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0),

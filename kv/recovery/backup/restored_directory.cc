@@ -56,7 +56,7 @@ absl::Status DeleteClusterRows(OrderedKv& kv, WriteBatch& batch) {
     if (cursor->key() == schema::kClusterVersionRow || cursor->key().starts_with(schema::kAuthRowPrefix) ||
         cursor->key().starts_with(schema::kQuotaRowPrefix))
       continue;
-    if (std::ranges::find(kKeptRows, cursor->key()) == kKeptRows.end()) {
+    if (!std::ranges::contains(kKeptRows, cursor->key())) {
       batch.Delete(Family::kMeta, cursor->key());
     }
   }

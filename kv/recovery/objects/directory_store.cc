@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <random>
+#include <utility>
 
 #include "kv/config/urls.h"
 #include "kv/recovery/objects/object_store.h"
@@ -180,9 +181,7 @@ class FileObjectWriter final : public ObjectWriter {
 
  private:
   absl::Status Flush(bool last) {
-    std::string bytes = buffer_;  // GCC 12 reports a false overflow if it is moved or swapped.
-    buffer_.clear();
-    return AsDestinationError(calls_.Call(&PendingFile::Write, file_, std::move(bytes), last));
+    return AsDestinationError(calls_.Call(&PendingFile::Write, file_, std::exchange(buffer_, {}), last));
   }
 
   TimedCalls& calls_;

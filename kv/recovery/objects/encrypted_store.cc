@@ -173,8 +173,7 @@ class DecryptingReader final : public ObjectReader {
  private:
   absl::Status CheckHeader(std::string_view header, const std::string& key_id) const {
     const bool blank = header.find_first_not_of('\0') == std::string_view::npos;
-    if (!encrypted_ && !blank && !kEncryptedMagic.starts_with(header) &&
-        header.find(key_id) == std::string_view::npos)
+    if (!encrypted_ && !blank && !kEncryptedMagic.starts_with(header) && !header.contains(key_id))
       return absl::FailedPreconditionError(name_ + " is not encrypted, but --archive-key-file is set");
     if (header.size() < kEncryptedHeaderBytes) return Truncated(header.size());
     const std::string id(header.substr(kEncryptedMagic.size(), kKeyIdBytes));

@@ -16,8 +16,7 @@ absl::Status ToError(const rocksdb::Status& status, std::string_view operation) 
   if (status.IsIncomplete()) return errors::WouldBlock();  // Only from cache-only reads.
   const std::string cause = status.ToString();
   const auto mentions = [&cause](std::initializer_list<std::string_view> parts) {
-    return std::ranges::any_of(parts,
-                               [&](std::string_view part) { return cause.find(part) != std::string::npos; });
+    return std::ranges::any_of(parts, [&](std::string_view part) { return cause.contains(part); });
   };
   const std::string text = fmt::format("RocksDB, {}: {}", operation, cause);
   if (status.IsNoSpace()) return absl::ResourceExhaustedError(text);

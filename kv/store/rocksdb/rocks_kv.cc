@@ -394,7 +394,7 @@ class RocksKv final : public OrderedKv {
     absl::Status status = CheckTableFile(path);
     if (status.ok()) return status;
     const std::vector<std::string> tables = Tables();
-    return std::ranges::find(tables, path) == tables.end() ? absl::OkStatus() : status;
+    return !std::ranges::contains(tables, path) ? absl::OkStatus() : status;
   }
 
   [[nodiscard]] std::uint64_t unflushed_bytes() const override {

@@ -55,10 +55,8 @@ class AnnouncingFileSystem final : public rocksdb::FileSystemWrapper {
 // checkpoint pauses file deletions that are already paused. A merge that waits for space would warn each
 // second, and the member already reports its low disk.
 bool IsRoutineWarning(std::string_view text) {
-  return text.find(kMergeWaitsForSpace) != std::string_view::npos ||
-         text.find("SST file opened without unique ID") != std::string_view::npos ||
-         text.find("File Deletions ") != std::string_view::npos ||
-         text.find("Compaction error: Shutdown in progress") != std::string_view::npos;
+  return text.contains(kMergeWaitsForSpace) || text.contains("SST file opened without unique ID") ||
+         text.contains("File Deletions ") || text.contains("Compaction error: Shutdown in progress");
 }
 
 class RocksLog final : public rocksdb::Logger {

@@ -25,7 +25,7 @@ using ProbeDeadline = std::chrono::steady_clock::time_point;
 bool MentionsTls(const std::string& error) {
   const std::string text = absl::AsciiStrToLower(error);
   constexpr std::array kWords = {"ssl", "tls", "certificate", "handshake"};
-  return std::ranges::any_of(kWords, [&](const char* word) { return text.find(word) != std::string::npos; });
+  return std::ranges::any_of(kWords, [&](const char* word) { return text.contains(word); });
 }
 
 bool AwaitSocket(int fd, short event, ProbeDeadline deadline) {
@@ -84,7 +84,7 @@ std::optional<cairn::v1::MemberDetails::Certificate> ProbeCertificate(const std:
   if (!MentionsTls(error)) return std::nullopt;
   const std::string address(absl::StripSuffix(absl::StripPrefix(url, "https://"), "/"));
   const std::size_t colon = address.rfind(':');
-  if (colon == std::string::npos || address.find('/') != std::string::npos) return std::nullopt;
+  if (colon == std::string::npos || address.contains('/')) return std::nullopt;
   const std::string host(absl::StripSuffix(absl::StripPrefix(address.substr(0, colon), "["), "]"));
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;

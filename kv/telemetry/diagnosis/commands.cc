@@ -14,9 +14,7 @@ namespace {
 
 bool IsLocalNode(const MemberReport& report) {
   const std::string& name = report.member().name();
-  const auto on_loopback = [](const std::string& url) {
-    return url.find("://127.0.0.1:") != std::string::npos;
-  };
+  const auto on_loopback = [](const std::string& url) { return url.contains("://127.0.0.1:"); };
   return name.size() == 5 && name >= "node1" && name <= "node5" &&
          std::ranges::any_of(report.member().peerurls(), on_loopback);
 }

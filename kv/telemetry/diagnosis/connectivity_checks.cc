@@ -67,7 +67,7 @@ void CheckReachable(const Reports& all, const MemberReport& member, const Comman
     finding.command = commands.Log(member);
   } else {
     const bool started = !member.member().name().empty();
-    const bool stopped = !started || member.error().find("Connection refused") != std::string::npos;
+    const bool stopped = !started || member.error().contains("Connection refused");
     finding.cause = name + (started ? " does not respond" : " was added but has not started");
     finding.summary = started ? "Members do not respond" : "Members were added but have not started";
     finding.advice = stopped ? "Start the member. If it exits, its log says why."

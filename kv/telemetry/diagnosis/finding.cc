@@ -27,7 +27,7 @@ cairn::v1::DiagnosisFinding ToMessage(const Finding& finding) {
 }
 
 void AddDistinct(const std::string& text, std::vector<std::string>& list) {
-  if (!text.empty() && std::ranges::find(list, text) == list.end()) list.push_back(text);
+  if (!text.empty() && !std::ranges::contains(list, text)) list.push_back(text);
 }
 
 std::string SubjectOf(const Finding& finding) { return JoinText(finding.members, " and "); }

@@ -43,7 +43,7 @@ bool HasStatusError(const Reports& all, const std::string& part) {
   const auto newest = std::ranges::max_element(
       all, {}, [](const MemberReport& each) { return each.status().raftappliedindex(); });
   return newest != all.end() && std::ranges::any_of(newest->status().errors(), [&](const std::string& error) {
-           return error.find(part) != std::string::npos;
+           return error.contains(part);
          });
 }
 

@@ -96,7 +96,7 @@ void CheckDiskLatency(const MemberReport& member, Findings& out) {
 }
 
 Commands::Remedy BackupRemedy(const cairn::v1::MemberDetails::Backups& backups, const Commands& commands) {
-  const auto mentions = [&](const char* part) { return backups.error().find(part) != std::string::npos; };
+  const auto mentions = [&](const char* part) { return backups.error().contains(part); };
   const std::string directory = ShellWord(backups.directory());
   if (mentions("has no leader")) {
     return {.advice = "It had no leader at the last attempt. If it has had one since, wait for the next.",

@@ -51,8 +51,7 @@ bool IsResourceGroup(std::string_view path) {
   constexpr std::string_view kRegistry = "/registry/";
   if (!path.starts_with(kRegistry)) return false;
   path.remove_prefix(kRegistry.size());
-  return path == "services" ||
-         (path.find('.') != std::string_view::npos && path.find('/') == std::string_view::npos);
+  return path == "services" || (path.contains('.') && !path.contains('/'));
 }
 
 }  // namespace

@@ -247,7 +247,9 @@ std::string TearAfter(const std::vector<LogStep>& script) {
 std::string TearAtEveryLength() {
   const std::vector<LogStep> fresh = {Batch(MakeEntries(1, 2, 1, 1700))};
   const std::vector<LogStep> recycled = {
-      Batch(MakeEntries(1, 2, 1, 1700)), Batch(MakeEntries(3, 2, 1, 1700)), ReleaseStep{Index{2}},
+      Batch(MakeEntries(1, 2, 1, 1700)),
+      Batch(MakeEntries(3, 2, 1, 1700)),
+      ReleaseStep{Index{2}},
       Batch(MakeEntries(5, 2, 1, 300)),  // In the recycled segment.
   };
   const std::string wrong = TearAfter(fresh);

@@ -79,7 +79,7 @@ std::string JsonErrorIn(const std::string& text) {
     // The library's message begins with its own position, and may end with a part of the input.
     cause = error.what();
     cause = cause.substr(0, cause.find("; last read"));
-    cause.erase(0, cause.find(" - ") == std::string::npos ? 0 : cause.find(" - ") + 3);
+    cause.erase(0, !cause.contains(" - ") ? 0 : cause.find(" - ") + 3);
   } catch (const nlohmann::json::exception&) {
     cause = "a number is too large";
   }
@@ -192,7 +192,7 @@ absl::Status RunEdit(CommandContext& context, const Arguments& arguments, const 
                          context.client().kv().Get(request, context.call_options()));
   mvccpb::KeyValue stored = found.kvs().empty() ? mvccpb::KeyValue() : found.kvs(0);
   stored.set_key(arguments[0]);
-  if (!IsUtf8(stored.value()) || stored.value().find('\0') != std::string::npos)
+  if (!IsUtf8(stored.value()) || stored.value().contains('\0'))
     return absl::FailedPreconditionError(
         "the value is not text, and an editor could damage it; `get --pretty` shows it");
 

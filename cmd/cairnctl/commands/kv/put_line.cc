@@ -32,8 +32,7 @@ absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, Input
   const PutLine put{.key = line.substr(0, tab), .value = line.substr(tab + 1)};
   if (!text) return put;
   if (!IsUtf8(line)) return absl::InvalidArgumentError("is not UTF-8: save the file as UTF-8");
-  if (put.value.find('\t') != std::string_view::npos)
-    return absl::InvalidArgumentError("has more than two columns");
+  if (put.value.contains('\t')) return absl::InvalidArgumentError("has more than two columns");
   if (IsInQuotes(put.key) || HasDoubledQuotes(put.value)) {
     return absl::InvalidArgumentError("is quoted as by a spreadsheet: export it without quoting");
   }

@@ -62,7 +62,7 @@ bool LooksLikeEndpoint(std::string_view word) {
   const std::size_t colon = word.rfind(':');
   if (colon == std::string_view::npos || !ParseUint(word.substr(colon + 1), 10).ok()) return false;
   const std::string_view host = word.substr(0, colon);
-  if (host.find('/') != std::string_view::npos) return false;
+  if (host.contains('/')) return false;
   return word.ends_with("2379") || host == "localhost" || host.starts_with('[') ||
          std::ranges::count(host, '.') >= 2;
 }

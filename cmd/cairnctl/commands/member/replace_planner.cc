@@ -14,7 +14,7 @@ namespace cairn::ctl {
 namespace {
 
 bool HasUrl(const pb::Member& member, const std::string& url) {
-  return std::find(member.peerurls().begin(), member.peerurls().end(), url) != member.peerurls().end();
+  return std::ranges::contains(member.peerurls(), url);
 }
 
 template <typename... Arguments>

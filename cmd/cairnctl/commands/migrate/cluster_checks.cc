@@ -111,7 +111,7 @@ absl::StatusOr<bool> ServesV2Keys(const GlobalOptions& options, const kv::etcd::
   CAIRN_RETURN_IF_ERROR(response.status());
   if (response->status == 404) return false;
   if (response->status != 200) return absl::UnknownError(fmt::format("HTTP status {}", response->status));
-  return response->body.find("\"nodes\":[{") != std::string::npos;
+  return response->body.contains("\"nodes\":[{");
 }
 
 // Whether this is the value of a Patroni member's key, from a version before 4.1.1.
@@ -140,7 +140,7 @@ absl::StatusOr<std::optional<std::string>> FindOldPatroni(const kv::etcd::compar
     CAIRN_ASSIGN_OR_RETURN(const auto leased,
                            etcd.Read(&etcdserverpb::Lease::Stub::LeaseTimeToLive, request, {}));
     for (const std::string& key : leased.keys()) {
-      if (key.find("/members/") == std::string::npos || ++reads > kMaxReads) continue;
+      if (!key.contains("/members/") || ++reads > kMaxReads) continue;
       etcdserverpb::RangeRequest range;
       range.set_key(key);
       CAIRN_ASSIGN_OR_RETURN(const auto found, etcd.Read(&etcdserverpb::KV::Stub::Range, range, {}));

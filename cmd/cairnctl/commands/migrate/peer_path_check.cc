@@ -38,8 +38,7 @@ bool ProxyRejectsPreface(const raft::PeerUrl& url) {
       kv::tls::PlaintextResponse(url.host_and_port(), std::chrono::steady_clock::now() + kPeerProbeTimeout);
   // From 3.6 on etcd rejects the preface too, with no body and without naming a server.
   const bool from_etcd = response.starts_with("HTTP/1.1 400 ") &&
-                         response.find("\r\nContent-Length: 0\r\n") != std::string::npos &&
-                         response.find("\r\nServer:") == std::string::npos;
+                         response.contains("\r\nContent-Length: 0\r\n") && !response.contains("\r\nServer:");
   return response.starts_with("HTTP/1.") && !from_etcd;
 }
 

@@ -158,8 +158,7 @@ absl::Status RunSnapshotRestore(CommandContext& context, const Arguments& argume
   context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                           member.store.revision.value(), member.identity.member.value(),
                           member.identity.cluster.value()));
-  if (flags.initial_cluster.find(',') != std::string::npos &&
-      !context.flags().IsSet("initial-cluster-token")) {
+  if (flags.initial_cluster.contains(',') && !context.flags().IsSet("initial-cluster-token")) {
     context.Err(
         "restoring this backup again with the same flags creates the same cluster: if a member of "
         "an earlier restore may still run, give an --initial-cluster-token that was never used\n");

@@ -243,7 +243,7 @@ class RecordParser {
     if (input_.token_bytes > kMaxTokenBytes) return Fail("a value is not closed within 256 MiB");
     if (input_.last == EOF)
       return Fail("the object is not closed, so the file is incomplete, as after an interrupted export");
-    if (input_.last == '\n' && token.find('"') != std::string::npos)
+    if (input_.last == '\n' && token.contains('"'))
       return Fail("a string is not closed; write a line break as \\n");
     const bool is_text = input_.last != 0 && (!token.starts_with('"') || IsUtf8(token));
     return Fail(is_text ? "the object is not valid JSON" : kNotUtf8);
@@ -260,8 +260,7 @@ class RecordParser {
     for (int c = input_.Get(); c != EOF; c = input_.Get()) {
       if (c == '{') return std::ungetc(c, input_.file) == c;
       const auto byte = static_cast<char>(c);
-      if (kSeparators.find(byte) != std::string_view::npos ||
-          std::string_view(kByteOrderMark).find(byte) != std::string_view::npos)
+      if (kSeparators.contains(byte) || std::string_view(kByteOrderMark).find(byte) != std::string_view::npos)
         continue;
       if (c != (in_array_ ? ']' : '[')) {
         position_ = {.line = input_.line};

@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kAnything = "*";
 
 bool Has(const std::vector<std::string>& list, std::string_view text) {
-  return std::find(list.begin(), list.end(), text) != list.end();
+  return std::ranges::contains(list, text);
 }
 
 // "host:port", "[address]:port", or either without the port.
@@ -26,7 +26,7 @@ std::string_view WithoutPort(std::string_view host) {
 
 // Whether no public DNS zone can define the name: it is an address, a single label, or below localhost.
 bool IsOutsideOfDns(std::string_view host) {
-  return host.find('.') == std::string_view::npos || host.ends_with(".localhost") ||
+  return !host.contains('.') || host.ends_with(".localhost") ||
          std::ranges::all_of(host, [](unsigned char c) { return c == '.' || absl::ascii_isdigit(c); });
 }
 
@@ -34,7 +34,7 @@ bool IsOutsideOfDns(std::string_view host) {
 // neither of these headers in a handshake.
 bool IsWebSocketLibrary(const HttpRequest& request, std::string_view origin) {
   if (!absl::EqualsIgnoreCase(std::string(request.Header("upgrade")), "websocket") ||
-      request.Header("user-agent").starts_with("Mozilla/") || origin.find("://") == std::string_view::npos)
+      request.Header("user-agent").starts_with("Mozilla/") || !origin.contains("://"))
     return false;
   const std::string_view dialled = WithoutPort(origin.substr(origin.find("://") + 3));
   return dialled == WithoutPort(request.Header("host")) || IsOutsideOfDns(dialled);

@@ -31,8 +31,8 @@ std::optional<RemoteAddress> RemoteAddressOf(int socket) {
   }
   std::string host = ip.data();
   constexpr std::string_view kMapped = "::ffff:";  // An IPv4 client of a dual-stack listener.
-  if (host.starts_with(kMapped) && host.find('.') != std::string::npos) host.erase(0, kMapped.size());
-  const bool is_ipv6 = host.find(':') != std::string::npos;
+  if (host.starts_with(kMapped) && host.contains('.')) host.erase(0, kMapped.size());
+  const bool is_ipv6 = host.contains(':');
   return RemoteAddress{.ip = host,
                        .with_port = fmt::format("{}:{}", is_ipv6 ? "[" + host + "]" : host, port.data())};
 }

@@ -1,5 +1,5 @@
 # A project of its own, built against the installed package (docs/applications/recipes.md).
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(cairn_examples LANGUAGES CXX)
 
 find_package(cairn REQUIRED)

@@ -43,7 +43,7 @@ class AwsFileParser {
     if (!line.starts_with('[')) return section_ != nullptr && AddSetting(line, indent);
     section_ = &sections[SectionName(line.substr(1, line.find(']') - 1))];
     parent_.clear();
-    return line.find(']') != std::string_view::npos;
+    return line.contains(']');
   }
 
   Sections sections;

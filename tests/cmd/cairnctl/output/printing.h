@@ -16,7 +16,6 @@ inline std::unique_ptr<Printer> PrinterFor(const std::string& format) {
   return MakePrinter({.format = format});
 }
 
-// Concatenates without operator+, for which GCC 12 wrongly reports overlapping copies (GCC bug 105651).
 inline std::string Cat(std::initializer_list<std::string_view> parts) {
   std::string all;
   for (const std::string_view part : parts) all += part;
