@@ -24,9 +24,7 @@ class Uses : public clang::RecursiveASTVisitor<Uses> {
 
   bool VisitDeclRefExpr(clang::DeclRefExpr* use) { return Check(use->getLocation(), *use->getDecl()); }
   bool VisitTagTypeLoc(clang::TagTypeLoc use) { return Check(use.getNameLoc(), *use.getDecl()); }
-  bool VisitTypedefTypeLoc(clang::TypedefTypeLoc use) {
-    return Check(use.getNameLoc(), *use.getTypedefNameDecl());
-  }
+  bool VisitTypedefTypeLoc(clang::TypedefTypeLoc use) { return Check(use.getNameLoc(), *use.getDecl()); }
   // -Wunused-const-variable, which clang has for the main file only.
   bool VisitVarDecl(clang::VarDecl* variable) {
     if (variable->isConstexpr() && !variable->isTemplated() && variable->getDeclContext()->isFileContext() &&
