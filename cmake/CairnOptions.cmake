@@ -49,6 +49,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   # GCC's -Wconversion does not speak of signs in C++; clang's does.
   target_compile_options(cairn_flags INTERFACE -Wthread-safety -Wno-sign-conversion)
+  # Debian 12's Boost uses std::aligned_storage, which C++23 deprecates. GCC checks our own code.
+  target_compile_options(cairn_flags INTERFACE -Wno-deprecated-declarations)
+  # clang and clang-tidy would take the distribution's libstdc++, which may be older than that of the g++ on PATH.
+  execute_process(COMMAND g++ -print-file-name= OUTPUT_VARIABLE gcc OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${gcc} gcc)
+  add_compile_options(--gcc-install-dir=${gcc})
+  add_link_options(--gcc-install-dir=${gcc})
   # Later versions of clang mangle some templates differently from the GCC that built Debian's libraries.
   target_compile_options(cairn_flags INTERFACE -fclang-abi-compat=17)
 endif()

@@ -82,7 +82,7 @@ absl::Status CheckContext(const std::string& name, const ContextSettings& settin
 }
 
 std::filesystem::path ContextFile::Path() {
-  const std::string given = kv::Getenv("CAIRNCTL_CONTEXTS_FILE").value_or("");
+  std::string given = kv::Getenv("CAIRNCTL_CONTEXTS_FILE").value_or("");
   const std::string configuration = kv::Getenv("XDG_CONFIG_HOME").value_or("");
   const std::string home = kv::Getenv("HOME").value_or("");
   if (!given.empty()) return given;
