@@ -40,7 +40,7 @@ option(CAIRN_WERROR "Treat warnings as errors" ${werror})
 add_library(cairn_flags INTERFACE)
 target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-omit-frame-pointer)
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR})
-# Debian 12's Abseil includes <ciso646>, which answers with a #warning.
+# Debian 12's Abseil includes <ciso646>, which has a #warning.
 target_compile_options(cairn_flags INTERFACE -Wno-cpp)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(cairn_flags INTERFACE -fpch-preprocess)
