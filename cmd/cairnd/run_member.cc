@@ -295,7 +295,7 @@ absl::Status MemberRunner::TakeFatal() {
 }
 
 int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
-  stop_.ExitOnNext();
+  stop_.ExitOnSecond();
   is_stopping_ = true;
   LogInfo("stopping");
   NotifySystemd("STOPPING=1");

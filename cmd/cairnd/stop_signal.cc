@@ -29,8 +29,9 @@ std::atomic<bool> signalled{false};
 // Uses a handler instead of blocking the signals: threads created before CatchNext() would inherit the mask,
 // and a blocked signal could not end the process while the main thread waits for the disk.
 void OnSignal(int /*signal*/) {
-  signalled.store(true);
+  const bool first = !signalled.exchange(true);
   const int raised = catching.load();
+  if (raised == kStopping && first) return;  // It asks for the stop that the member has begun by itself.
   if (raised < 0) _exit(raised == kStarting ? 0 : 1);
   const int interrupted = errno;
   const std::uint64_t one = 1;
@@ -71,7 +72,10 @@ absl::StatusOr<std::unique_ptr<StopSignal>> StopSignal::Create() {
   return std::unique_ptr<StopSignal>(new StopSignal(raised));
 }
 
-StopSignal::~StopSignal() { ExitOnNext(); }
+StopSignal::~StopSignal() {
+  signalled.store(true);  // Nothing is left to act on a first signal.
+  ExitOnSecond();
+}
 
 void StopSignal::BlockUntilCreate() { MaskHandledSignals(SIG_BLOCK); }
 
@@ -93,7 +97,7 @@ void StopSignal::Raise() {
   CAIRN_ASSERT(written == sizeof(one) || errno == EAGAIN, "written={}", written);
 }
 
-void StopSignal::ExitOnNext() { catching.store(kStopping); }
+void StopSignal::ExitOnSecond() { catching.store(kStopping); }
 
 bool StopSignal::Reset() {
   catching.store(kStarting);

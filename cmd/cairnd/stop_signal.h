@@ -13,7 +13,8 @@ namespace cairn::kv::node {
 // Handles SIGTERM and SIGINT. At most one instance per process.
 // - Before CatchNext(), a signal exits with status 0: no work can be left unfinished yet.
 // - After CatchNext(), a signal wakes Wait() for a graceful shutdown.
-// - After ExitOnNext(), a signal aborts the shutdown and exits with status 1.
+// - After ExitOnSecond(), any signal but the first of the process aborts the shutdown and exits with
+// status 1.
 class StopSignal {
  public:
   static absl::StatusOr<std::unique_ptr<StopSignal>> Create();
@@ -35,7 +36,7 @@ class StopSignal {
   // Wakes Wait() as a signal would. Thread-safe; does not block.
   void Raise();
 
-  void ExitOnNext();
+  void ExitOnSecond();
 
   // Back to the state before CatchNext(). False if a signal has come.
   [[nodiscard]] bool Reset();

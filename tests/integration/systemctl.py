@@ -100,7 +100,8 @@ def stop():
     if name != "exited":
         os.kill(int(pid), signal.SIGTERM)
         wait_while("activating", "active")
-        assert name == "activating" or state() == ["exited", "0"], state()
+        # A member that has just learned of its removal exits with 3.
+        assert name == "activating" or state() in (["exited", "0"], ["exited", "3"]), state()
 
 
 def main(arguments):

@@ -24,7 +24,7 @@ TEST(StopSignalDeathTest, TheFirstSignalWakesWaitWithoutExiting) {
         const bool early = (*stop)->Wait(milliseconds(0));
         kill(getpid(), SIGTERM);
         const bool came = (*stop)->Wait(milliseconds(10000));
-        (*stop)->ExitOnNext();
+        (*stop)->ExitOnSecond();
         std::_Exit(!early && came ? 0 : 3);
       },
       ExitedWithCode(0), "");
@@ -66,7 +66,7 @@ TEST(StopSignalDeathTest, TheSecondSignalEndsTheProcessAtOnce) {
         (*stop)->CatchNext();
         kill(getpid(), SIGINT);
         (*stop)->Wait(milliseconds(10000));
-        (*stop)->ExitOnNext();
+        (*stop)->ExitOnSecond();
         kill(getpid(), SIGTERM);
         std::_Exit(3);  // Not reached: the signal is delivered before kill() returns.
       },
