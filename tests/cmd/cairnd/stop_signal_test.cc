@@ -73,6 +73,18 @@ TEST(StopSignalDeathTest, TheSecondSignalEndsTheProcessAtOnce) {
       ExitedWithCode(1), "");
 }
 
+TEST(StopSignalDeathTest, TheFirstSignalDoesNotAbortAStopThatTheMemberBegan) {
+  EXPECT_EXIT(
+      {
+        const auto stop = StopSignal::Create();
+        (*stop)->CatchNext();
+        (*stop)->ExitOnSecond();
+        kill(getpid(), SIGTERM);
+        std::_Exit(3);
+      },
+      ExitedWithCode(3), "");
+}
+
 TEST(StopSignalDeathTest, RaiseIsLikeASignal) {
   EXPECT_EXIT(
       {
