@@ -18,7 +18,7 @@ class Compiler:
     runtime: dict[str, pathlib.Path]  # By soname.
 
     def owns(self, path: pathlib.Path) -> bool:
-        return path.is_relative_to(self.directory) or path in self.runtime.values() or "/include/c++/" in str(path)
+        return path.is_relative_to(self.directory) or path.name.startswith(RUNTIME) or "/include/c++/" in str(path)
 
 
 def of(target: Target) -> Compiler:

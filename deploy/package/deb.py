@@ -5,7 +5,7 @@ import os
 import pathlib
 import shutil
 
-from release import ETCD_NAMES, Release
+from release import ETCD_NAMES, LIBRARIES, Release
 from system import ROOT, link, run, write
 
 DEBIAN = ROOT / "deploy/package/debian"
@@ -30,8 +30,11 @@ def library_dependencies(release: Release, root: pathlib.Path) -> str:
     """CPack's own call of dpkg-shlibdeps cannot look into a sysroot."""
     write(root.parent / "debian/control", "")
     sysroot = [f"-S{release.target.sysroot}"] if release.target.sysroot else []
-    return run("env", "-C", root.parent, f"DEB_HOST_ARCH={release.target.architecture}", "dpkg-shlibdeps", "-O", *sysroot,
-               *(root / "usr/bin").iterdir()).strip().removeprefix("shlibs:Depends=")
+    (root / "DEBIAN").mkdir()  # dpkg-shlibdeps finds the package's own libraries from the directory that has this one.
+    found = run("env", "-C", root.parent, f"DEB_HOST_ARCH={release.target.architecture}", "dpkg-shlibdeps", "-O", *sysroot,
+                *(root / "usr/bin").iterdir(), *(root / "usr" / LIBRARIES).iterdir())
+    (root / "DEBIAN").rmdir()
+    return found.strip().removeprefix("shlibs:Depends=")
 
 
 def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:

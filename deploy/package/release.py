@@ -62,6 +62,8 @@ def stage(release: Release, prefix: pathlib.Path) -> None:
     for soname, library in release.runtime.items():
         run(release.target.tool("strip"), "--strip-unneeded", "--remove-section=.comment",
             "-o", prefix / LIBRARIES / soname, library)
+        # The compiler's own search path would lead out of the package.
+        run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN", prefix / LIBRARIES / soname)
         (prefix / LIBRARIES / soname).chmod(0o644)
     for program in release.programs:
         # cairnd reads its own symbol table to name the functions in a profile.
