@@ -32,8 +32,6 @@ set_target_properties(cairn_proto_etcd PROPERTIES EXPORT_NAME proto_etcd)
 set_target_properties(cairn_proto_etcd_stubs PROPERTIES EXPORT_NAME proto_etcd_stubs)
 set_target_properties(cairn_proto_members PROPERTIES EXPORT_NAME proto_members)
 set_target_properties(cairn_proto_session PROPERTIES EXPORT_NAME proto_session)
-target_compile_features(cairn_client INTERFACE cxx_std_23)
-target_compile_options(cairn_client INTERFACE -Wno-cpp)  # For Abseil's headers, as in CairnOptions.cmake.
 install(TARGETS cairn_client cairn_recipes cairn_base cairn_proto_etcd cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session
                 cairn_checked_channel cairn_tls_dial cairn_tls_verify
         EXPORT cairn

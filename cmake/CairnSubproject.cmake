@@ -19,8 +19,6 @@ foreach(directory proto raft/base kv/tls kv/client)
 endforeach()
 
 target_include_directories(cairn_client SYSTEM INTERFACE ${PROJECT_SOURCE_DIR})
-target_compile_features(cairn_client INTERFACE cxx_std_23)
-target_compile_options(cairn_client INTERFACE -Wno-cpp)  # For Abseil's headers, as in CairnOptions.cmake.
 add_library(cairn::client ALIAS cairn_client)
 if(TARGET cairn_recipes)
   add_library(cairn::recipes ALIAS cairn_recipes)

@@ -11,3 +11,7 @@ cairn_library(cairn_client
 if(TARGET nlohmann_json::nlohmann_json)
   add_subdirectory(recipes)
 endif()
+
+# For programs that use the client, installed or as a subproject.
+target_compile_features(cairn_client INTERFACE cxx_std_23)
+target_compile_options(cairn_client INTERFACE -Wno-cpp)  # For Abseil's headers, as in cmake/CairnOptions.cmake.
