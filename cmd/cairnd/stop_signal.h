@@ -13,8 +13,7 @@ namespace cairn::kv::node {
 // Handles SIGTERM and SIGINT. At most one instance per process.
 // - Before CatchNext(), a signal exits with status 0: no work can be left unfinished yet.
 // - After CatchNext(), a signal wakes Wait() for a graceful shutdown.
-// - After ExitOnSecond(), any signal but the first of the process aborts the shutdown and exits with
-// status 1.
+// - After ExitOnSecond(), the process's second signal aborts the shutdown and exits with status 1.
 class StopSignal {
  public:
   static absl::StatusOr<std::unique_ptr<StopSignal>> Create();

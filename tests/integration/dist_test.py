@@ -87,6 +87,10 @@ class DistTest(unittest.TestCase):
             self.assertEqual(run(helm, "show", "chart", chart), run(helm, "show", "chart", CHART))
             self.assertIn("kind: StatefulSet", run(helm, "template", "db", chart))
 
+    def test_the_runtime_searches_only_its_own_directory(self):
+        for soname in ("libstdc++.so.6", "libgcc_s.so.1"):
+            self.assertEqual(run("patchelf", "--print-rpath", self.unpacked / "usr/lib/cairn" / soname), "$ORIGIN\n")
+
     def test_sbom_and_notices_name_what_is_linked(self):
         components = {each["name"]: each for each in json.loads((self.dist / "sbom.cdx.json").read_text())["components"]}
         notices = (self.dist / "THIRD-PARTY-NOTICES").read_text(encoding="utf-8")

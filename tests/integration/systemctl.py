@@ -95,13 +95,12 @@ def start(block):
         sys.exit("Job for cairnd.service failed.")
 
 
-def stop():
+def stop(codes=("0",)):
     name, pid = state()
     if name != "exited":
         os.kill(int(pid), signal.SIGTERM)
         wait_while("activating", "active")
-        # A member that has just learned of its removal exits with 3.
-        assert name == "activating" or state() in (["exited", "0"], ["exited", "3"]), state()
+        assert name == "activating" or state() in [["exited", code] for code in codes], state()
 
 
 def main(arguments):
@@ -115,7 +114,7 @@ def main(arguments):
             ENABLED.touch()
         case ["disable", "--now", "cairnd"]:
             ENABLED.unlink(missing_ok=True)
-            stop()
+            stop(codes=("0", "3"))  # This follows a removal, and a member that has just learned of that exits with 3.
         case ["is-enabled", "cairnd"]:
             sys.exit(0 if ENABLED.exists() else 1)
         case ["stop", "cairnd"]:

@@ -85,6 +85,16 @@ TEST(StopSignalDeathTest, TheFirstSignalDoesNotAbortAStopThatTheMemberBegan) {
       ExitedWithCode(3), "");
 }
 
+TEST(StopSignalDeathTest, AfterDestructionTheFirstSignalEndsTheProcess) {
+  EXPECT_EXIT(
+      {
+        StopSignal::Create()->reset();
+        kill(getpid(), SIGTERM);
+        std::_Exit(3);
+      },
+      ExitedWithCode(1), "");
+}
+
 TEST(StopSignalDeathTest, RaiseIsLikeASignal) {
   EXPECT_EXIT(
       {
