@@ -251,7 +251,7 @@ void Exchange::OnWritten() {
     const Waiting next = *std::exchange(waiting_, std::nullopt);
     Write(next.frame, next.last);
   } else if (state_ == State::kEstablished) {
-    link_->Written();
+    link_->Flush();
   }
 }
 

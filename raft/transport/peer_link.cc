@@ -51,9 +51,7 @@ void PeerLink::Send(PeerMessage message) {
   Lost lost;
   {
     absl::MutexLock lock(&mu_);
-    const SendQueue::Pushed pushed = stream_ != nullptr ? queue_.Push(message) : SendQueue::Pushed::kFull;
-    if (pushed == SendQueue::Pushed::kReplaced) Add(messages_replaced_);
-    if (pushed != SendQueue::Pushed::kFull) return;
+    if (stream_ != nullptr && queue_.Push(message) != SendQueue::Pushed::kFull) return;
     Drop(std::move(message), lost);
   }
   Report(std::move(lost));
@@ -81,8 +79,6 @@ void PeerLink::Report(Lost lost) const {
 
 void PeerLink::Flush() {
   while (WriteFrame()) {
-    absl::MutexLock lock(&mu_);
-    in_flight_ = false;
   }
 }
 
@@ -109,7 +105,6 @@ bool PeerLink::WriteFrame() {
       pacer_->Fill(frame, now);
     }
     Add(messages_sent_, queued - queue_.size());
-    in_flight_ = true;
     if (unreachable_reported_ && queue_.below_low_water()) unreachable_reported_ = false;
   }
   if (!frame.messages.empty()) round_trip_.OnSend(frame, now);
@@ -117,14 +112,6 @@ bool PeerLink::WriteFrame() {
   Add(frames_sent_);
   CountSent(buffer.Length());
   return stream->WriteInline(buffer);
-}
-
-void PeerLink::Written() {
-  {
-    absl::MutexLock lock(&mu_);
-    in_flight_ = false;
-  }
-  Flush();
 }
 
 std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream, const Hello& hello) {
@@ -136,7 +123,6 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream,
     absl::MutexLock lock(&mu_);
     DropPacer(lost);
     unreachable_reported_ = false;
-    if (std::exchange(in_flight_, false)) Add(frames_failed_);
     old = std::exchange(stream_, std::move(stream));
     run_ = hello.run;
     service_version_ = hello.service_version;
@@ -155,7 +141,6 @@ bool PeerLink::Detach(const ByteStream& stream) {
     absl::MutexLock lock(&mu_);
     if (stream_.get() != &stream) return false;
     old = std::exchange(stream_, nullptr);
-    if (std::exchange(in_flight_, false)) Add(frames_failed_);
     // Sent messages may be lost too, so the core must probe the peer's log.
     lost.unreachable = true;
     unreachable_reported_ = true;
@@ -252,8 +237,6 @@ PeerStats PeerLink::stats() const {
                   .messages_sent = Get(messages_sent_),
                   .messages_received = Get(messages_received_),
                   .messages_dropped = Get(messages_dropped_),
-                  .messages_replaced = Get(messages_replaced_),
-                  .frames_failed = Get(frames_failed_),
                   .streams_opened = Get(opened_),
                   .streams_broken = Get(broken_),
                   .streams_rejected = Get(rejected_),

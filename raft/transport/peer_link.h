@@ -32,7 +32,8 @@ class PeerLink {
   // Queues a message, or drops it and notifies the replica.
   void Send(PeerMessage message) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Writes as many queued messages as the stream takes, unless a write is in flight.
+  // Writes as many queued messages as the stream takes, unless a write is in flight. Call it again when that
+  // write completes.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Makes the peer send a frame, also on an idle stream.
@@ -51,9 +52,6 @@ class PeerLink {
 
   // Delivers a frame from this peer to the replica.
   void Receive(const ByteStream& stream, Frame frame, std::size_t bytes) ABSL_LOCKS_EXCLUDED(mu_);
-
-  // Call when a write on the current stream completes. Starts the next.
-  void Written() ABSL_LOCKS_EXCLUDED(mu_);
 
   // The byte counts include the snapshots, which have streams of their own.
   void CountSent(std::size_t bytes) { bytes_sent_.fetch_add(bytes, std::memory_order_relaxed); }
@@ -96,7 +94,6 @@ class PeerLink {
   bool owes_keepalive_ ABSL_GUARDED_BY(mu_) = false;
   bool owes_ping_ ABSL_GUARDED_BY(mu_) = false;
   bool owes_pong_ ABSL_GUARDED_BY(mu_) = false;
-  bool in_flight_ ABSL_GUARDED_BY(mu_) = false;             // A frame is being written to stream_.
   bool unreachable_reported_ ABSL_GUARDED_BY(mu_) = false;  // Reset when the peer is reachable again.
 
   std::atomic<std::uint64_t> bytes_sent_{0};
@@ -106,8 +103,6 @@ class PeerLink {
   std::atomic<std::uint64_t> messages_sent_{0};
   std::atomic<std::uint64_t> messages_received_{0};
   std::atomic<std::uint64_t> messages_dropped_{0};
-  std::atomic<std::uint64_t> messages_replaced_{0};
-  std::atomic<std::uint64_t> frames_failed_{0};
   std::atomic<std::uint64_t> opened_{0};
   std::atomic<std::uint64_t> broken_{0};
   std::atomic<std::uint64_t> rejected_{0};

@@ -35,9 +35,7 @@ struct PeerStats {
   std::uint64_t frames_received = 0;
   std::uint64_t messages_sent = 0;
   std::uint64_t messages_received = 0;
-  std::uint64_t messages_dropped = 0;   // Not sent: no stream, or a full queue.
-  std::uint64_t messages_replaced = 0;  // Superseded in the queue.
-  std::uint64_t frames_failed = 0;      // The stream broke during the write; delivery is unknown.
+  std::uint64_t messages_dropped = 0;  // Not sent: no stream, or a full queue.
   std::uint64_t streams_opened = 0;
   std::uint64_t streams_broken = 0;
   std::uint64_t streams_rejected = 0;  // By us or by the peer.
@@ -51,7 +49,6 @@ struct SnapshotStats {
   std::uint64_t send_failures = 0;  // Abandoned transfers.
   std::uint64_t send_resumes = 0;   // Transfers resumed after an interruption.
   std::uint64_t received = 0;
-  std::uint64_t receive_failures = 0;  // Ended before the last byte, for whatever reason.
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;
 };

@@ -186,7 +186,6 @@ TransportStats Transport::stats() const {
                      .send_failures = sent.failures.load(),
                      .send_resumes = sent.resumes.load(),
                      .received = received.received.load(),
-                     .receive_failures = received.failures.load(),
                      .bytes_sent = sent.bytes.load(),
                      .bytes_received = received.bytes.load()};
   stats.handshakes_rejected = state_->peers.handshakes_rejected();

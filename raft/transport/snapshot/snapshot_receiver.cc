@@ -169,7 +169,6 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
   void OnEnded(const grpc::Status& /*status*/) override {
     if (timer_) receiver_.loop_.Cancel(*std::exchange(timer_, std::nullopt));
     idle_timer_.Stop();
-    if (begun_ && !received_) receiver_.counters_.failures.fetch_add(1, std::memory_order_relaxed);
     sink_.reset();
     receiver_.OnClosed(shared_from_this());
   }

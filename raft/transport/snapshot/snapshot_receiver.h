@@ -29,7 +29,6 @@ class SnapshotReceiver {
 
   struct Counters {
     std::atomic<std::uint64_t> received{0};
-    std::atomic<std::uint64_t> failures{0};
     std::atomic<std::uint64_t> bytes{0};
   };
   [[nodiscard]] const Counters& counters() const { return counters_; }  // Any thread.
