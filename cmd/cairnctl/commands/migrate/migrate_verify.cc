@@ -279,14 +279,8 @@ class ClusterComparer {
   template <typename Grants>
   absl::StatusOr<std::int64_t> CompareGrants(std::string_view kind, std::string_view granted,
                                              absl::StatusOr<Grants> (*read)(const ComparedCluster&)) {
-    // Releases of cairn without the Auth service have no users or roles.
-    const auto read_or_none = [read](const ComparedCluster& cluster) -> absl::StatusOr<Grants> {
-      absl::StatusOr<Grants> grants = read(cluster);
-      if (absl::IsUnimplemented(grants.status())) return Grants{};
-      return grants;
-    };
-    CAIRN_ASSIGN_OR_RETURN(const Grants left, read_or_none(source_));
-    CAIRN_ASSIGN_OR_RETURN(Grants right, read_or_none(destination_));
+    CAIRN_ASSIGN_OR_RETURN(const Grants left, read(source_));
+    CAIRN_ASSIGN_OR_RETURN(Grants right, read(destination_));
     for (const auto& [name, grants] : left) {
       const auto other = right.extract(name);
       if (other.empty()) {
