@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -15,15 +16,34 @@
 namespace cairn::kv::test {
 namespace {
 
+Members OneMember() {
+  Members members;
+  members.config.voters = {raft::NodeId{1}};
+  members.members = {MemberInfo{.id = raft::NodeId{1}}};
+  return members;
+}
+
+TEST(StoreFreeze, TheKeyTableIsFullAtTheMembersShareOfItsBudget) {
+  for (const std::uint64_t permille : {750U, 1000U}) {
+    MemoryStoreDirectory directory;
+    const std::unique_ptr<Store> store =
+        *Store::Open(directory, std::make_unique<ManualWorker>(),
+                     {.key_index_tail_bytes = 10'000, .flush_permille = permille}, OneMember());
+    Writer writer(store->generation(), {});
+    ASSERT_TRUE(writer.Put("key", std::string(8000, 'v'), LeaseId{0}, std::nullopt).ok());
+    writer.EndEntry({.term = raft::Term{1}, .index = raft::Index{1}}, ClusterTime{1});
+    ASSERT_TRUE(writer.Commit().ok());
+    store->FreezeIndex(Freeze::kIfFull);
+    EXPECT_EQ(store->generation()->index().OldestFrozen().has_value(), permille == 750);
+  }
+}
+
 class StoreWithTwoFrozenTables : public testing::Test {
  protected:
   void SetUp() override {
-    Members members;
-    members.config.voters = {raft::NodeId{1}};
-    members.members = {MemberInfo{.id = raft::NodeId{1}}};
     auto worker = std::make_unique<ManualWorker>();
     worker_ = worker.get();
-    store_ = *Store::Open(store_directory_, std::move(worker), {}, members);
+    store_ = *Store::Open(store_directory_, std::move(worker), {}, OneMember());
     Writer writer(store_->generation(), {});
     std::uint64_t index = 0;
     for (const std::string_view key : {"first", "second"}) {

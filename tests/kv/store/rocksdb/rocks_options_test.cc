@@ -31,6 +31,12 @@ TEST(RocksOptions, NoTableOfRevisionsWaitsAtLevelZeroForOthers) {
   }));
 }
 
+TEST(RocksOptions, RevisionsAreFlushedAtTheMembersShareOfTheMemtable) {
+  const StoreOptions options{.memtable_bytes = 4 << 20, .flush_permille = 750};
+  EXPECT_EQ(FamilyOptions(Family::kRevisions, options, {}, rocksdb::NewLRUCache(1 << 20)).write_buffer_size,
+            3U << 20);
+}
+
 // RocksDB would rewrite it, only to zero its sequence numbers.
 TEST(RocksOptions, TheEndOfASnapshotSchedulesNoRewriteOfABottommostTable) {
   const TempDirectory directory;
