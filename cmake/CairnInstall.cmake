@@ -15,8 +15,12 @@ install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs PA
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/cairn)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/cairn)
 install(DIRECTORY kv/client DESTINATION ${headers}/kv COMPONENT client FILES_MATCHING PATTERN "*.h" PATTERN examples EXCLUDE
-        PATTERN checked_channel.h EXCLUDE PATTERN download.h EXCLUDE PATTERN hosts_file.h EXCLUDE
-        PATTERN queue_keys.h EXCLUDE PATTERN tls_identity.h EXCLUDE PATTERN waiting.h EXCLUDE)
+        PATTERN bidi_stream.h EXCLUDE PATTERN checked_channel.h EXCLUDE PATTERN connect_diagnosis.h EXCLUDE
+        PATTERN download.h EXCLUDE PATTERN health_memory.h EXCLUDE PATTERN hosts_file.h EXCLUDE
+        PATTERN keep_alive_schedule.h EXCLUDE PATTERN login.h EXCLUDE PATTERN queue_keys.h EXCLUDE
+        PATTERN queue_place.h EXCLUDE PATTERN resuming_stream.h EXCLUDE PATTERN rotation.h EXCLUDE
+        PATTERN silence_monitor.h EXCLUDE PATTERN tls_identity.h EXCLUDE PATTERN waiting.h EXCLUDE
+        PATTERN watch_cursor.h EXCLUDE PATTERN write_session.h EXCLUDE)
 install(DIRECTORY kv/client/recipes/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT client)
 install(FILES raft/base/assert.h raft/base/rng.h raft/base/status.h DESTINATION ${headers}/raft/base COMPONENT client)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/etcd DESTINATION ${headers} COMPONENT client FILES_MATCHING PATTERN "*.h")

@@ -21,6 +21,7 @@
 #include "jepsen/workload/txn.h"
 #include "jepsen/workload/workloads.h"
 #include "kv/client/kv.h"
+#include "kv/client/login.h"
 #include "kv/client/proto.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "kv/client/health_memory.h"
+#include "kv/client/retry.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::client {

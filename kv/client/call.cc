@@ -3,6 +3,9 @@
 #include <thread>
 
 #include "kv/client/connect_diagnosis.h"
+#include "kv/client/login.h"
+#include "kv/client/silence_monitor.h"
+#include "kv/client/write_session.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::client {
@@ -210,7 +213,10 @@ absl::Status RunCall(CallKind kind, const CallOptions& options, CallPorts& ports
   return AttemptLoop(kind, options, ports, AtLearner::kWait).Run(attempt);
 }
 
-Caller::Caller(Endpoints& endpoints) : endpoints_(endpoints) {
+Caller::Caller(Endpoints& endpoints)
+    : endpoints_(endpoints),
+      session_(std::make_unique<WriteSession>()),
+      silence_(std::make_unique<SilenceMonitor>(endpoints)) {
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     const std::shared_ptr<grpc::Channel>& channel = endpoints.channel(i);
     stubs_.emplace_back(pb::KV::NewStub(channel), pb::Lease::NewStub(channel), pb::Cluster::NewStub(channel),
@@ -219,6 +225,8 @@ Caller::Caller(Endpoints& endpoints) : endpoints_(endpoints) {
                         pb::Auth::NewStub(channel));
   }
 }
+
+Caller::~Caller() = default;
 
 absl::Status Caller::Run(Plan plan, const CallOptions& options, Invoke invoke) {
   if (plan.kind != CallKind::kInSession && plan.kind != CallKind::kInSessionOrRepeatable)
@@ -245,7 +253,7 @@ absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke 
   CallOptions left = options;
   while (true) {
     const absl::StatusOr<std::shared_ptr<SessionNumbers>> numbers =
-        session_.Get(left.timeout, [&] { return OpenSession(left, plan.only); });
+        session_->Get(left.timeout, [&] { return OpenSession(left, plan.only); });
     if (!numbers.ok()) return numbers.status();
     plan.spent = options.timeout - LeftUntil(end);
     if (*numbers == nullptr) return RunAttempts(plan, options, invoke);
@@ -259,7 +267,7 @@ absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke 
         });
     (*numbers)->GiveBack(number);
     if (!IsSessionLost(status)) return status;
-    session_.Forget(*numbers);
+    session_->Forget(*numbers);
     left.timeout = LeftUntil(end);
     // A new session could not deduplicate the retry.
     if (OutcomeOf(status) == Outcome::kUnknown || left.timeout <= milliseconds(1)) return status;
@@ -311,7 +319,7 @@ absl::Status Caller::RunAttempts(const Plan& plan, const CallOptions& options, I
       const grpc::Status login = token.Attach(endpoint, preparation_timeout(), context);
       if (!login.ok()) return not_sent(login);
       const auto call = [&] { return invoke(endpoint, context); };
-      const grpc::Status status = is_monitored ? silence_.Monitor(endpoint, time, context, call) : call();
+      const grpc::Status status = is_monitored ? silence_->Monitor(endpoint, time, context, call) : call();
       const ServerError error = ErrorOf(status);
       if (token.MaybeRefresh(error)) continue;
       return Attempt{.status = status, .new_token_rejected = token.IsNewTokenRejected(error)};

@@ -4,7 +4,6 @@
 #include <absl/status/statusor.h>
 #include <grpcpp/client_context.h>
 
-#include <atomic>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -16,10 +15,12 @@
 #include "kv/client/require_leader.h"
 #include "kv/client/response_check.h"
 #include "kv/client/retry.h"
-#include "kv/client/silence_monitor.h"
-#include "kv/client/write_session.h"
 
 namespace cairn::kv::client {
+
+class CallToken;
+class SilenceMonitor;
+class WriteSession;
 
 struct CallOptions {
   // Covers the whole call, including retries.
@@ -59,6 +60,7 @@ absl::Status RunCall(CallKind kind, const CallOptions& options, CallPorts& ports
 class Caller {
  public:
   explicit Caller(Endpoints& endpoints);  // `endpoints` must outlive it.
+  ~Caller();
 
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
@@ -131,8 +133,8 @@ class Caller {
 
   Endpoints& endpoints_;
   std::vector<Stubs> stubs_;  // One set per endpoint; fixed after construction.
-  WriteSession session_;
-  SilenceMonitor silence_{endpoints_};
+  const std::unique_ptr<WriteSession> session_;
+  const std::unique_ptr<SilenceMonitor> silence_;
 };
 
 }  // namespace cairn::kv::client

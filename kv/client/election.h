@@ -1,12 +1,15 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
-#include "kv/client/queue_place.h"
+#include "kv/client/wait.h"
 
 namespace cairn::kv::client {
+
+class QueuePlace;
 
 // A candidate in an election. The oldest candidate leads until it resigns or its lease expires, and publishes
 // a value that ElectionView reads. Compatible with etcdctl and the server's Election service.
@@ -17,7 +20,8 @@ namespace cairn::kv::client {
 // Objects with the same session and name are the same candidate. The destructor does not resign.
 class Election {
  public:
-  Election(Session& session, std::string_view name) : place_(session, name) {}
+  Election(Session& session, std::string_view name);
+  ~Election();
 
   // Campaigns with `value` and blocks until elected. On an error, which is as in Lock::Acquire(), the
   // candidacy is withdrawn.
@@ -30,17 +34,17 @@ class Election {
   // Gives up leadership; OK if not the leader. After an error, the session resigns in the background.
   absl::Status Resign(const CallOptions& options = {});
 
-  const std::string& key() const { return place_.key(); }
+  const std::string& key() const;
   // The fencing token: the revision that created the key. It is higher than that of every earlier leader.
   // REQUIRES: Campaign() returned OK.
-  std::int64_t token() const { return place_.created(); }
+  std::int64_t token() const;
   // A comparison that holds while this candidate leads. REQUIRES: Campaign() returned OK.
-  pb::Compare StillLeads() const { return place_.StillThere(); }
+  pb::Compare StillLeads() const;
 
  private:
   absl::Status Replace(const std::string& value, const CallOptions& options);
 
-  QueuePlace place_;
+  const std::unique_ptr<QueuePlace> place_;
   bool leads_ = false;  // Set by Campaign(); cleared by Resign() or a rejected Proclaim().
 };
 

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "kv/client/connect_diagnosis.h"
+#include "kv/client/health_memory.h"
+#include "kv/client/login.h"
 #include "kv/client/proto.h"
 #include "raft/base/assert.h"
 
@@ -43,18 +46,21 @@ std::string ConnectError(const std::shared_ptr<grpc::Channel>& channel, grpc_con
 
 Endpoints::Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& options, std::size_t first)
     : endpoints_(std::move(endpoints)),
-      health_(endpoints_.size(), first),
+      diagnosis_(std::make_unique<ConnectDiagnosis>()),
+      health_(std::make_unique<HealthMemory>(endpoints_.size(), first)),
       recent_until_(endpoints_.size(), SteadyTime::min()),
-      login_(*this, options.user, options.password, options.token) {
+      login_(std::make_unique<Login>(*this, options.user, options.password, options.token)) {
   for (const Endpoint& endpoint : endpoints_) channels_.push_back(MakeChannel(endpoint, options));
 }
+
+Endpoints::~Endpoints() = default;
 
 grpc::Status Endpoints::Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const {
   const grpc_connectivity_state state = AwaitReady(*channel(endpoint), deadline);
   if (state == GRPC_CHANNEL_READY) return grpc::Status::OK;
   const char* const what = uses_tls(endpoint) ? "cannot connect with TLS: " : "cannot connect: ";
   const std::string cause =
-      diagnosis_.CauseOf(endpoints_.at(endpoint), ConnectError(channel(endpoint), state));
+      diagnosis_->CauseOf(endpoints_.at(endpoint), ConnectError(channel(endpoint), state));
   return {grpc::StatusCode::UNAVAILABLE, what + cause};
 }
 
@@ -77,18 +83,18 @@ std::chrono::milliseconds Endpoints::PrepareStream(std::size_t endpoint, grpc::C
 
 std::vector<std::size_t> Endpoints::Order() const {
   const absl::MutexLock lock(&mu_);
-  return health_.Order(std::chrono::steady_clock::now());
+  return health_->Order(std::chrono::steady_clock::now());
 }
 
 void Endpoints::Succeeded(std::size_t endpoint) {
   const absl::MutexLock lock(&mu_);
-  health_.Succeeded(endpoint);
+  health_->Succeeded(endpoint);
   recent_until_[endpoint] = std::chrono::steady_clock::now() + std::chrono::seconds(1);
 }
 
 void Endpoints::Failed(std::size_t endpoint) {
   const absl::MutexLock lock(&mu_);
-  health_.Failed(endpoint, std::chrono::steady_clock::now());
+  health_->Failed(endpoint, std::chrono::steady_clock::now());
   recent_until_[endpoint] = SteadyTime::min();
 }
 

@@ -2,17 +2,20 @@
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
+#include <grpcpp/client_context.h>
 
 #include <chrono>
 #include <memory>
 #include <vector>
 
-#include "kv/client/connect_diagnosis.h"
 #include "kv/client/endpoint.h"
-#include "kv/client/health_memory.h"
-#include "kv/client/login.h"
+#include "kv/client/retry.h"
 
 namespace cairn::kv::client {
+
+class ConnectDiagnosis;
+class HealthMemory;
+class Login;
 
 // A cluster's endpoints, with a channel and recent health for each. Thread-safe. Channels are shared and may
 // outlive this object.
@@ -20,12 +23,13 @@ class Endpoints {
  public:
   // `first` is the endpoint to try first. REQUIRES: endpoints is not empty.
   Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& options, std::size_t first = 0);
+  ~Endpoints();
 
   std::size_t size() const { return endpoints_.size(); }
   const std::string& name(std::size_t endpoint) const { return endpoints_.at(endpoint).name; }
   bool uses_tls(std::size_t endpoint) const { return endpoints_.at(endpoint).tls != nullptr; }
   const std::shared_ptr<grpc::Channel>& channel(std::size_t endpoint) const { return channels_.at(endpoint); }
-  Login& login() { return login_; }
+  Login& login() { return *login_; }
 
   // Waits for a connection. An error starts with "cannot connect" and names the cause.
   grpc::Status Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const;
@@ -51,11 +55,11 @@ class Endpoints {
  private:
   const std::vector<Endpoint> endpoints_;
   std::vector<std::shared_ptr<grpc::Channel>> channels_;  // Fixed after construction.
-  mutable ConnectDiagnosis diagnosis_;
+  const std::unique_ptr<ConnectDiagnosis> diagnosis_;
   mutable absl::Mutex mu_;
-  HealthMemory health_ ABSL_GUARDED_BY(mu_);
+  const std::unique_ptr<HealthMemory> health_ ABSL_PT_GUARDED_BY(mu_);
   std::vector<SteadyTime> recent_until_ ABSL_GUARDED_BY(mu_);  // Per endpoint, for RespondedRecently().
-  Login login_;
+  const std::unique_ptr<Login> login_;
 };
 
 }  // namespace cairn::kv::client

@@ -1,12 +1,11 @@
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <vector>
 
-namespace cairn::kv::client {
+#include "kv/client/retry.h"
 
-using SteadyTime = std::chrono::steady_clock::time_point;
+namespace cairn::kv::client {
 
 // Orders endpoints by recent health. Reads no clock; not thread-safe.
 //

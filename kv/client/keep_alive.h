@@ -5,16 +5,19 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
 
 #include "kv/client/endpoints.h"
-#include "kv/client/keep_alive_schedule.h"
 #include "kv/client/proto.h"
-#include "kv/client/resuming_stream.h"
 
 namespace cairn::kv::client {
+
+class KeepAliveSchedule;
+template <typename Request, typename Response>
+class ResumingStream;
 
 struct KeepAliveOptions {
   std::int64_t lease = 0;
@@ -64,8 +67,8 @@ class KeepAlive {
   const KeepAliveCallbacks callbacks_;
   std::atomic<bool> stopped_ = false;
   std::once_flag stop_once_;
-  KeepAliveSchedule schedule_;  // Only the thread uses it.
-  ResumingStream<pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse> stream_;
+  const std::unique_ptr<KeepAliveSchedule> schedule_;  // Only the thread uses it.
+  const std::unique_ptr<ResumingStream<pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse>> stream_;
   std::thread thread_;  // Last: it uses the other fields.
 };
 

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <optional>
 
-#include "kv/client/health_memory.h"
+#include "kv/client/retry.h"
 
 namespace cairn::kv::client {
 

@@ -1,12 +1,15 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
-#include "kv/client/queue_place.h"
+#include "kv/client/wait.h"
 
 namespace cairn::kv::client {
+
+class QueuePlace;
 
 // A distributed lock, granted to one session at a time in request order. Compatible with etcdctl and the
 // server's Lock service.
@@ -19,7 +22,8 @@ namespace cairn::kv::client {
 // Objects with the same session and name are the same lock. The destructor does not release it.
 class Lock {
  public:
-  Lock(Session& session, std::string_view name) : place_(session, name) {}
+  Lock(Session& session, std::string_view name);
+  ~Lock();
 
   // Blocks until the lock is held. On an error it leaves the queue, in the background if a request got no
   // response:
@@ -32,18 +36,18 @@ class Lock {
   absl::Status Release(const CallOptions& options = {});
 
   // The lock's key, which ends in the lease ID.
-  const std::string& key() const { return place_.key(); }
+  const std::string& key() const;
   // The fencing token: the revision that created the key. It is higher than that of every earlier holder.
   // REQUIRES: Acquire() returned OK.
-  std::int64_t token() const { return place_.created(); }
+  std::int64_t token() const;
   // A revision of the store at which it was held: at token() or later, and before any later holder's.
   // REQUIRES: as above.
   std::int64_t acquired_at() const { return acquired_at_; }
   // A comparison that holds while the lock is held. REQUIRES: as above.
-  pb::Compare StillHeld() const { return place_.StillThere(); }
+  pb::Compare StillHeld() const;
 
  private:
-  QueuePlace place_;
+  const std::unique_ptr<QueuePlace> place_;
   std::int64_t acquired_at_ = 0;
 };
 

@@ -1,5 +1,6 @@
 #include "kv/client/maintenance.h"
 
+#include "kv/client/login.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::client {

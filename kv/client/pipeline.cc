@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/client/resuming_stream.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::client {
@@ -33,12 +34,14 @@ Pipeline::Pipeline(Caller& caller, std::int64_t session, OnAnswer on_response, c
     : caller_(caller),
       on_answer_(std::move(on_response)),
       options_(options),
-      stream_(caller.endpoints(), std::nullopt,
-              [](const auto& channel, auto* context, auto* queue) {
-                return v1::Session::NewStub(channel)->PrepareAsyncPipeline(context, queue);
-              }),
+      stream_(std::make_unique<ResumingStream<v1::PipelineRequest, v1::PipelineResponse>>(
+          caller.endpoints(), std::nullopt,
+          [](const auto& channel, auto* context, auto* queue) {
+            return v1::Session::NewStub(channel)->PrepareAsyncPipeline(context, queue);
+          })),
       session_(session),
       renew_at_(steady_clock::now() + kRenewalInterval),
+      trouble_(stream_->failure()),
       thread_([this] {
         std::unique_lock lock(mu_);
         while (!ended_) {
@@ -46,7 +49,7 @@ Pipeline::Pipeline(Caller& caller, std::int64_t session, OnAnswer on_response, c
         }
         lock.unlock();
         progress_.notify_one();
-        stream_.Close();
+        stream_->Close();
       }) {}
 
 Pipeline::~Pipeline() {
@@ -54,11 +57,13 @@ Pipeline::~Pipeline() {
     const std::lock_guard lock(mu_);
     ended_ = absl::CancelledError("the pipeline was destroyed");
   }
-  stream_.Wake();
+  stream_->Wake();
   thread_.join();
 }
 
 // --- The caller's thread ---
+
+std::int64_t Pipeline::resumptions() const { return stream_->failovers(); }
 
 absl::Status Pipeline::Send(pb::RequestOp command) {
   const std::size_t bytes = command.ByteSizeLong();
@@ -85,7 +90,7 @@ absl::Status Pipeline::Poll() {
 absl::Status Pipeline::AwaitAnswers(std::unique_lock<std::mutex>& lock, bool (*is_done)(const Pipeline&)) {
   while (true) {
     caller_waits_ = !is_done(*this);
-    if (ShouldWrite()) stream_.Wake();
+    if (ShouldWrite()) stream_->Wake();
     if (!responses_.empty()) {
       const std::vector<v1::PipelineResponse> responses = std::exchange(responses_, {});
       lock.unlock();
@@ -102,7 +107,7 @@ absl::Status Pipeline::AwaitAnswers(std::unique_lock<std::mutex>& lock, bool (*i
                          .endpoint = EndpointOf(trouble_),
                          .advice = "the last commands may or may not have taken effect",
                          .outcome = Outcome::kUnknown});
-      stream_.Wake();
+      stream_->Wake();
     }
   }
 }
@@ -119,19 +124,19 @@ bool Pipeline::ShouldWrite() const {
 absl::Status Pipeline::Step(std::unique_lock<std::mutex>& lock) {
   const SteadyTime renew_at = unanswered_.empty() ? renew_at_ : SteadyTime::max();
   if (!session_ || steady_clock::now() >= renew_at) return MaintainSession(lock);
-  if (stream_.is_writable() && ShouldWrite()) WriteCommands();
-  if (written_ > 0) stream_.Await(options_.silence);
+  if (stream_->is_writable() && ShouldWrite()) WriteCommands();
+  if (written_ > 0) stream_->Await(options_.silence);
   lock.unlock();
-  const absl::StatusOr<StreamEvent> event = stream_.Poll(renew_at, options_.silence);
+  const absl::StatusOr<StreamEvent> event = stream_->Poll(renew_at, options_.silence);
   lock.lock();
   if (!event.ok()) return EndingWith(event.status());
-  if (*event == StreamEvent::kResponse) return OnResponse(stream_.response());
+  if (*event == StreamEvent::kResponse) return OnResponse(stream_->response());
   if (*event == StreamEvent::kBroken || *event == StreamEvent::kRejected) return OnStreamEnd(*event);
   if (*event == StreamEvent::kOpened) {
     // In a message of its own, since a large one could take longer than the silence to arrive.
     v1::PipelineRequest request = NextRequest();
     request.set_heartbeat_ms(static_cast<std::uint32_t>(options_.silence.count() / 4 + 1));
-    stream_.Write(request);
+    stream_->Write(request);
   }
   return absl::OkStatus();
 }
@@ -178,7 +183,7 @@ void Pipeline::WriteCommands() {
     *request.add_commands() = unanswered_[written_].command;
     bytes += unanswered_[written_].bytes;
   }
-  stream_.Write(request);
+  stream_->Write(request);
 }
 
 absl::Status Pipeline::OnResponse(v1::PipelineResponse& response) {
@@ -187,7 +192,7 @@ absl::Status Pipeline::OnResponse(v1::PipelineResponse& response) {
   if (response.first() != first_ - before_session_)
     return absl::DataLossError("the server repeated or skipped a response");
   if (count > written_) return absl::DataLossError("the server sent more responses than there were requests");
-  stream_.Succeeded();
+  stream_->Succeeded();
   renew_at_ = steady_clock::now() + kRenewalInterval;
   for (std::size_t i = 0; i < count; ++i) {
     bytes_ -= unanswered_.front().bytes;
@@ -202,7 +207,7 @@ absl::Status Pipeline::OnResponse(v1::PipelineResponse& response) {
 
 // All pending commands are sent again on the next stream, and the session deduplicates them.
 absl::Status Pipeline::OnStreamEnd(StreamEvent event) {
-  trouble_ = stream_.failure();
+  trouble_ = stream_->failure();
   const std::size_t written = std::exchange(written_, 0);
   // These two errors reject the first pending command, and no later one is applied without it.
   const bool session_lost = IsSessionLost(trouble_);

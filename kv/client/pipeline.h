@@ -16,9 +16,10 @@
 #include <vector>
 
 #include "kv/client/client.h"
-#include "kv/client/resuming_stream.h"
 
 namespace cairn::kv::client {
+
+enum class StreamEvent : std::uint8_t;
 
 struct PipelineOptions {
   // Limits on the commands in flight. Send() blocks above them.
@@ -59,7 +60,7 @@ class Pipeline {
   absl::Status Poll();
 
   // The number of failovers.
-  [[nodiscard]] std::int64_t resumptions() const { return stream_.failovers(); }
+  [[nodiscard]] std::int64_t resumptions() const;
 
  private:
   struct Unanswered {
@@ -88,7 +89,7 @@ class Pipeline {
   Caller& caller_;
   const OnAnswer on_answer_;
   const PipelineOptions options_;
-  ResumingStream<v1::PipelineRequest, v1::PipelineResponse> stream_;
+  const std::unique_ptr<ResumingStream<v1::PipelineRequest, v1::PipelineResponse>> stream_;
   std::uint64_t delivered_ = 0;  // To `on_answer`.
 
   std::mutex mu_;  // Guards all that follows. It is not held during a wait, a call or `on_answer`.
@@ -104,7 +105,7 @@ class Pipeline {
   std::size_t written_ = 0;                      // How many of them were written to the current stream.
   std::vector<v1::PipelineResponse> responses_;  // Not yet passed on.
   bool caller_waits_ = false;
-  absl::Status trouble_ = stream_.failure();  // The last error that was retried.
+  absl::Status trouble_;  // The last error that was retried.
   std::optional<absl::Status> ended_;
   std::thread thread_;  // Last: it uses the other fields.
 };

@@ -18,6 +18,7 @@
 #include "kv/client/bidi_stream.h"
 #include "kv/client/endpoints.h"
 #include "kv/client/failure.h"
+#include "kv/client/login.h"
 #include "kv/client/require_leader.h"
 #include "kv/client/rotation.h"
 

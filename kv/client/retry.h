@@ -10,6 +10,8 @@
 
 namespace cairn::kv::client {
 
+using SteadyTime = std::chrono::steady_clock::time_point;
+
 // A call's effect, which determines whether it may be retried.
 enum class CallKind {
   kRead,                   // No effect; safe to retry.

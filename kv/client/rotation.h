@@ -3,7 +3,6 @@
 #include <chrono>
 #include <cstdint>
 
-#include "kv/client/health_memory.h"
 #include "kv/client/retry.h"
 
 namespace cairn::kv::client {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kv/client/login.h"
 #include "kv/client/proto.h"
 #include "kv/client/require_leader.h"
 

@@ -4,15 +4,18 @@
 
 #include <atomic>
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "kv/client/endpoints.h"
 #include "kv/client/proto.h"
-#include "kv/client/resuming_stream.h"
-#include "kv/client/watch_cursor.h"
 
 namespace cairn::kv::client {
+
+template <typename Request, typename Response>
+class ResumingStream;
+class WatchCursor;
 
 struct WatchOptions {
   std::string key = {};
@@ -38,6 +41,7 @@ struct WatchOptions {
 class Watcher {
  public:
   Watcher(Endpoints& endpoints, WatchOptions options);
+  ~Watcher();
 
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
@@ -63,13 +67,13 @@ class Watcher {
   // The response by which the server ended the watch, if it did.
   const std::optional<pb::WatchResponse>& cancellation() const { return cancellation_; }
   // The next revision this watch waits for.
-  std::int64_t next_revision() const { return cursor_.resume_revision(); }
+  std::int64_t next_revision() const;
   // How often the watch has resumed on a new stream.
   std::int64_t resumptions() const { return streams_confirmed_ > 0 ? streams_confirmed_ - 1 : 0; }
   // Streams that broke, or could not be opened.
-  std::int64_t failures() const { return stream_.failovers(); }
+  std::int64_t failures() const;
   // Duplicate events that were dropped.
-  std::int64_t repeated_events() const { return cursor_.repeated_events(); }
+  std::int64_t repeated_events() const;
 
  private:
   // Handles Stop(), RequestProgress() and a watch that has never opened. An error ends the watch.
@@ -84,8 +88,8 @@ class Watcher {
 
   Endpoints& endpoints_;
   const WatchOptions options_;
-  WatchCursor cursor_;
-  ResumingStream<pb::WatchRequest, pb::WatchResponse> stream_;
+  const std::unique_ptr<WatchCursor> cursor_;
+  const std::unique_ptr<ResumingStream<pb::WatchRequest, pb::WatchResponse>> stream_;
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> progress_wanted_ = false;
   const SteadyTime first_open_by_;

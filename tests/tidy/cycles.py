@@ -6,7 +6,7 @@ import re
 import sys
 import tempfile
 
-# Installed headers declare these with a parameter `Endpoints&`, and installed declarations do not change.
+# Endpoints owns both, and they call it back.
 ALLOWED = {("kv/client/login", "kv/client/endpoints"), ("kv/client/connect_diagnosis", "kv/client/endpoints")}
 
 

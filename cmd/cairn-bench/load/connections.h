@@ -11,6 +11,7 @@
 #include "cmd/cairn-bench/load/load_options.h"
 #include "kv/client/endpoint.h"
 #include "kv/client/endpoints.h"
+#include "kv/client/login.h"
 
 namespace cairn::bench {
 

@@ -8,6 +8,7 @@
 #include <cstdio>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/client/connect_diagnosis.h"
 #include "kv/config/srv_records.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/join_text.h"

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kv/client/client.h"
+#include "kv/client/login.h"
 #include "kv/client/response_check.h"
 #include "kv/client/server_error.h"
 #include "kv/config/settings.h"

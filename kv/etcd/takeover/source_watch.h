@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "kv/client/bidi_stream.h"
 #include "kv/etcd/takeover/source.h"
 #include "kv/etcd/takeover/source_snapshot.h"
 #include "kv/store/range/scratch_file.h"

@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "kv/client/health_memory.h"
+#include "kv/client/retry.h"
 
 namespace cairn::kv::client {
 
