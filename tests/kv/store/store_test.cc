@@ -16,7 +16,7 @@
 namespace cairn::kv::test {
 namespace {
 
-Members OneMember() {
+Members SoleVoter() {
   Members members;
   members.config.voters = {raft::NodeId{1}};
   members.members = {MemberInfo{.id = raft::NodeId{1}}};
@@ -28,7 +28,7 @@ TEST(StoreFreeze, TheKeyTableIsFullAtTheMembersShareOfItsBudget) {
     MemoryStoreDirectory directory;
     const std::unique_ptr<Store> store =
         *Store::Open(directory, std::make_unique<ManualWorker>(),
-                     {.key_index_tail_bytes = 10'000, .flush_permille = permille}, OneMember());
+                     {.key_index_tail_bytes = 10'000, .flush_permille = permille}, SoleVoter());
     Writer writer(store->generation(), {});
     ASSERT_TRUE(writer.Put("key", std::string(8000, 'v'), LeaseId{0}, std::nullopt).ok());
     writer.EndEntry({.term = raft::Term{1}, .index = raft::Index{1}}, ClusterTime{1});
@@ -43,7 +43,7 @@ class StoreWithTwoFrozenTables : public testing::Test {
   void SetUp() override {
     auto worker = std::make_unique<ManualWorker>();
     worker_ = worker.get();
-    store_ = *Store::Open(store_directory_, std::move(worker), {}, OneMember());
+    store_ = *Store::Open(store_directory_, std::move(worker), {}, SoleVoter());
     Writer writer(store_->generation(), {});
     std::uint64_t index = 0;
     for (const std::string_view key : {"first", "second"}) {
