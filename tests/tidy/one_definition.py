@@ -10,7 +10,7 @@ import sys
 
 FOLDERS = ("raft", "kv", "jepsen", "cmd", "tests")
 NAMESPACE = re.compile(r"namespace ([\w:]*) ?\{$")
-DEFINITION = re.compile(r"(?:class|struct|union|enum class|enum) (?:\[\[\w+\]\] )?([\w:]+)(?: final)?(?: :| \{|$)")
+DEFINITION = re.compile(r"(?:class|struct|union|enum class|enum) (?:\[\[\w+\]\] )?([\w:]+)(?: final)?(?: :(?![^{]*;$)| \{|$)")
 
 
 def types_in(path):
