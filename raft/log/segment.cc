@@ -28,6 +28,7 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
     CAIRN_ASSIGN_OR_RETURN(header.bytes, file->Size());
     // The zeroes hide the old frames of a recycled file.
     const std::string encoded = EncodeSegmentHeader(header) + std::string(kFrameHeaderBytes, '\0');
+    CAIRN_ASSERT(header.bytes >= encoded.size(), "{} has only {} bytes", spare, header.bytes);
     const std::string_view piece = encoded;
     CAIRN_RETURN_IF_ERROR(file->WriteAt(0, {&piece, 1}));
     // The header records the size, so the size must be durable. An earlier process's sync may have failed.

@@ -290,8 +290,9 @@ absl::Status SegmentedLog::State::BeginSegment(bool resets_log, EntryId before,
                                                const HardState& hard_state_before,
                                                std::uint64_t frame_bytes) {
   const Generation generation = segments.empty() ? Generation{1} : Next(segments.back().generation);
-  CAIRN_ASSIGN_OR_RETURN(const std::string spare,
-                         pool.Take(RoundUp(kSegmentHeaderBytes + frame_bytes, kSegmentHeaderBytes)));
+  // Without a batch, the zeroes that end the log follow the header.
+  const std::uint64_t bytes = kSegmentHeaderBytes + std::max<std::uint64_t>(frame_bytes, kFrameHeaderBytes);
+  CAIRN_ASSIGN_OR_RETURN(const std::string spare, pool.Take(RoundUp(bytes, kSegmentHeaderBytes)));
   CAIRN_ASSIGN_OR_RETURN(current, Segment::Begin(disk, spare,
                                                  {.generation = generation,
                                                   .salt = salt,

@@ -260,6 +260,23 @@ TEST(SegmentedLog, TheSpareIsTheReserveOfAFullDisk) {
   EXPECT_EQ(OpenLog(disk, kSmall).contents.entries.size(), 2U);
 }
 
+// A reset has no batch, so it takes the smallest segment.
+TEST(SegmentedLog, AResetOnANearlyFullDiskLeavesALogThatOpens) {
+  constexpr LogOptions kNoSpares{.segment_bytes = 64 << 10, .spare_segments = 0, .salt = Salt{0x5a17}};
+  constexpr EntryId kBase{Term{1}, Index{9}};
+  for (std::uint64_t free = 0; free <= kNoSpares.segment_bytes; free += 2048) {
+    SimDisk disk;
+    const SegmentedLog::Opened opened = OpenLog(disk, kNoSpares);
+    disk.SetCapacity(disk.UsedBytes() + free);
+    const absl::Status reset = opened.log->Reset(kBase);
+    EXPECT_TRUE(reset.ok() || (absl::IsResourceExhausted(reset) && free < 8192)) << free << ": " << reset;
+    disk.LosePower({});
+    const absl::StatusOr<SegmentedLog::Opened> reopened = SegmentedLog::Open(disk, kNoSpares);
+    ASSERT_TRUE(reopened.ok()) << free << ": " << reopened.status();
+    EXPECT_EQ(reopened->contents.base, reset.ok() ? kBase : EntryId());
+  }
+}
+
 TEST(SegmentedLog, ASyncThatFailedOncePoisonsTheLog) {
   SimDisk disk;
   const SegmentedLog::Opened opened = OpenLog(disk, kSmall);
