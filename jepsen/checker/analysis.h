@@ -5,6 +5,7 @@
 #include <initializer_list>
 #include <limits>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,16 @@ class Analysis {
   void Add(std::string rule, std::string reason, std::initializer_list<const Record*> witness) {
     Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
     for (const Record* record : witness) anomaly.operations.push_back(record->call.operation);
+    Add(std::move(anomaly));
+  }
+  // The same for a witness of indexes into `history`. The reason gets each record, as `show` describes it.
+  template <typename Record>
+  void Add(Anomaly anomaly, std::span<const Record> history, std::initializer_list<std::uint32_t> witness,
+           std::string (*show)(const Record&)) {
+    for (const std::uint32_t i : witness) {
+      anomaly.operations.push_back(history[i].call.operation);
+      anomaly.reason += "; " + Describe(history[i].call) + " [" + show(history[i]) + "]";
+    }
     Add(std::move(anomaly));
   }
   // Records a gap in the check's coverage.

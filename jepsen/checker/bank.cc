@@ -48,12 +48,7 @@ class BankChecker {
   using Change = std::pair<std::int64_t, std::int64_t>;  // Account, transfer.
 
   void Add(std::string rule, std::initializer_list<std::uint32_t> operations, std::string reason) {
-    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
-    for (const std::uint32_t i : operations) {
-      anomaly.operations.push_back(history_[i].call.operation);
-      anomaly.reason += fmt::format("; {} [{}]", Describe(history_[i].call), Show(history_[i]));
-    }
-    analysis_.Add(std::move(anomaly));
+    analysis_.Add({.rule = std::move(rule), .reason = std::move(reason)}, history_, operations, Show);
   }
 
   void Open(std::uint32_t i) {

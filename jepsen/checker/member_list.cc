@@ -68,12 +68,7 @@ class MembersChecker {
 
  private:
   void Add(std::string rule, std::initializer_list<std::uint32_t> operations, std::string reason) {
-    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
-    for (const std::uint32_t i : operations) {
-      anomaly.operations.push_back(history_[i].call.operation);
-      anomaly.reason += fmt::format("; {} [{}]", Describe(history_[i].call), Show(history_[i]));
-    }
-    analysis_.Add(std::move(anomaly));
+    analysis_.Add({.rule = std::move(rule), .reason = std::move(reason)}, history_, operations, Show);
   }
 
   TrackedMember* Find(std::int64_t number) {

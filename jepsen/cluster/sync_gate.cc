@@ -57,21 +57,23 @@ constexpr auto MakeFilter() {
 }
 constexpr auto kFilter = MakeFilter();
 
-// Passes a descriptor over a socket.
-union DescriptorMessage {
-  cmsghdr header;
-  std::array<char, CMSG_SPACE(sizeof(int))> bytes;
+// Passes a descriptor over a socket. It points into itself, so it must not be copied.
+struct DescriptorMessage {
+  char byte = 0;
+  iovec data{.iov_base = &byte, .iov_len = 1};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+  msghdr header{.msg_name = nullptr,
+                .msg_namelen = 0,
+                .msg_iov = &data,
+                .msg_iovlen = 1,
+                .msg_control = control.data(),
+                .msg_controllen = control.size(),
+                .msg_flags = 0};
 };
 
 bool SendDescriptor(int socket, int descriptor) {
-  char byte = 0;
-  iovec data{.iov_base = &byte, .iov_len = 1};
-  DescriptorMessage control{};
-  msghdr message{};
-  message.msg_iov = &data;
-  message.msg_iovlen = 1;
-  message.msg_control = control.bytes.data();
-  message.msg_controllen = control.bytes.size();
+  DescriptorMessage storage;
+  msghdr& message = storage.header;
   cmsghdr* const header = CMSG_FIRSTHDR(&message);
   header->cmsg_level = SOL_SOCKET;
   header->cmsg_type = SCM_RIGHTS;
@@ -82,14 +84,8 @@ bool SendDescriptor(int socket, int descriptor) {
 
 // Returns -1 if the peer closed the socket without sending one.
 int ReceiveDescriptor(int socket) {
-  char byte = 0;
-  iovec data{.iov_base = &byte, .iov_len = 1};
-  DescriptorMessage control{};
-  msghdr message{};
-  message.msg_iov = &data;
-  message.msg_iovlen = 1;
-  message.msg_control = control.bytes.data();
-  message.msg_controllen = control.bytes.size();
+  DescriptorMessage storage;
+  msghdr& message = storage.header;
   if (recvmsg(socket, &message, MSG_CMSG_CLOEXEC) != 1 || CMSG_FIRSTHDR(&message) == nullptr) return -1;
   int descriptor = -1;
   std::memcpy(&descriptor, CMSG_DATA(CMSG_FIRSTHDR(&message)), sizeof(int));
