@@ -255,7 +255,7 @@ absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke 
     const absl::StatusOr<std::shared_ptr<SessionNumbers>> numbers =
         session_->Get(left.timeout, [&] { return OpenSession(left, plan.only); });
     if (!numbers.ok()) return numbers.status();
-    plan.spent = options.timeout - LeftUntil(end);
+    if (options.timeout_includes_session) plan.spent = options.timeout - LeftUntil(end);
     if (*numbers == nullptr) return RunAttempts(plan, options, invoke);
     const std::uint64_t number = (*numbers)->Take();
     Plan in_session = plan;

@@ -32,6 +32,8 @@ struct CallOptions {
   std::chrono::milliseconds attempt_timeout{2000};
   // Pauses between rounds over all endpoints.
   Backoff::Options backoff = {};
+  // Opening a session takes a commit of its own. If false, the write that needs one gets `timeout` anew.
+  bool timeout_includes_session = true;
 };
 
 // Extends the attempt timeout by the time that a thin link needs to replicate a request of this size. A

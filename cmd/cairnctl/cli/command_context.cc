@@ -78,6 +78,8 @@ kv::client::CallOptions CommandContext::call_options() const {
   kv::client::CallOptions options;
   options.timeout = options_.command_timeout;
   options.dial_timeout = options_.dial_timeout;
+  // The default is etcdctl's, which needs only one commit. A timeout that the user gave bounds both.
+  options.timeout_includes_session = flags_ != nullptr && flags_->IsSet("command-timeout");
   return options;
 }
 
