@@ -77,6 +77,11 @@ class BackupStreams(unittest.TestCase):
         self.snapshot("export", "-", self.with_key, f"--output={self.directory}/etcd.db", stdin=backup)
         self.assert_restores(self.directory / "etcd.db")
 
+    def test_no_release_without_encrypted_backups_is_said_to_restore_one(self):
+        for flags, release in (([], "0.6.0"), ([self.with_key], "0.8.0")):
+            status = self.snapshot("status", "-", *flags, stdin=self.backups(*flags)[0])
+            self.assertIn(f"release {release} and later can restore it".encode(), status.stderr)
+
     def test_scheduled_backups_are_encrypted_and_stop_with_a_lost_key(self):
         def large():
             return [each for each in (self.directory / "backups").glob("*.db") if each.stat().st_size > len(SECRET)]

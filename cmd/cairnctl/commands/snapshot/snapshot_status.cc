@@ -82,8 +82,11 @@ absl::Status RunSnapshotStatus(CommandContext& context, const Arguments& argumen
   // Without its SHA-256, a stream cannot be told from one that was cut short.
   if (file.etcd && !file.etcd->has_digest() && kv::recovery::IsBackupStream(arguments[0]))
     return absl::DataLossError("the stream is truncated: the SHA-256 at its end is missing");
-  CAIRN_ASSIGN_OR_RETURN(const SnapshotStatus status, file.etcd ? ExamineEtcdFormat(context, *file.etcd)
-                                                                : ExamineCairnFormat(*file.cairn));
+  CAIRN_ASSIGN_OR_RETURN(SnapshotStatus status, file.etcd ? ExamineEtcdFormat(context, *file.etcd)
+                                                          : ExamineCairnFormat(*file.cairn));
+  if (!flags.key_file.empty() && !status.oldest_release.empty() &&
+      status.cluster_version <= kv::kSupportedClusterVersion)
+    status.oldest_release = "0.8.0";  // The first that reads encrypted backups.
   if (file.cairn) PrintWarnings(context, file);
   // Scripts count the columns of the other formats.
   if (!status.oldest_release.empty() && !context.options().has_etcd_name() &&
