@@ -365,7 +365,9 @@ class ArchiveTest(ArchiveCase):
         cluster = self.members(2)
         cluster.extra, cluster.nodes[0].extra = [], [self.flag]
         self.start(cluster)
-        self.assertIn("archive-mismatch", self.at(cluster.nodes[0], "doctor -w json", code=7))
+        report = self.at(cluster.nodes[0], "doctor", code=7)
+        self.assertIn("[archive-mismatch]", report)
+        self.assertNotRegex(report, r"command: *\n")
 
 
 if __name__ == "__main__":

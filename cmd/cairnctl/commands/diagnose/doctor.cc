@@ -86,10 +86,11 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster, const std::optional<
   if (!dead.empty()) text += "\n" + dead;
   if (!cluster.quotas().empty()) text += "\n" + QuotaText(cluster.quotas());
   for (const auto& finding : cluster.merged_findings()) {
-    text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",
-                        text.empty() ? "" : "\n", absl::AsciiStrToUpper(finding.severity()), finding.check(),
-                        finding.cause(), finding.evidence(), finding.advice(),
-                        absl::StrReplaceAll(finding.command(), {{"\n", "\n            "}}));
+    text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n", text.empty() ? "" : "\n",
+                        absl::AsciiStrToUpper(finding.severity()), finding.check(), finding.cause(),
+                        finding.evidence(), finding.advice());
+    if (!finding.command().empty())
+      text += "  command:  " + absl::StrReplaceAll(finding.command(), {{"\n", "\n            "}}) + "\n";
   }
   if (stop) return fmt::format("{}\n{}\n", text, VerdictText(*stop));
   if (kv::diagnosis::IsHealthy(cluster)) text += "\nNo problems found.\n";
