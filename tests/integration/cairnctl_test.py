@@ -476,6 +476,7 @@ class CairnctlCommandsTest(unittest.TestCase):
             self.assertEqual(stored, [])
             self.assertRegex(error, f"line 2 .*{cause}")
         self.assertIn("line 2 is a title row", load(b"\r\nKey\tValue\r\nsaved/a\tv\r\n", code=128)[1])
+        self.assertIn("line 3 is a title row", load(b"Settings export\t\n\t\nkey\tvalue\nsaved/a\tv\n", code=128)[1])
         self.assertEqual(load(b"saved/a\t\xff\t\0\r\n", "--raw")[0], [b"\xff\t\0\r"])
         self.assertEqual(self.out("txn", stdin="\ufeff\r\nput saved/t v\r\n\r\n\r\n"), "SUCCESS\n\nOK\n")
 

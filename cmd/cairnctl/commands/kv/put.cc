@@ -59,8 +59,9 @@ absl::StatusOr<InputFile> OpenValidated(const std::string& path, InputLineReader
   InputLineReader reader(file.get(), mode);
   bool is_first = true;
   const absl::Status status = ForEachPut(reader, mode, [&is_first](std::uint64_t number, const PutLine& put) {
-    if (!std::exchange(is_first, false) || !IsTitleRow(put)) return absl::OkStatus();
-    return BadArguments(fmt::format("line {} is a title row: remove it", number));
+    // A spreadsheet's caption above the title row is exported as a key without a value.
+    if (put.value.empty() || !std::exchange(is_first, false) || !IsTitleRow(put)) return absl::OkStatus();
+    return BadArguments(fmt::format("line {} is a title row: remove it, and any caption above it", number));
   });
   if (!status.ok())
     return BadArguments(fmt::format("{}. Nothing was written (--raw loads exact bytes)", MessageOf(status)));
