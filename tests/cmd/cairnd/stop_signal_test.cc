@@ -41,18 +41,20 @@ TEST(StopSignalDeathTest, BeforeAnythingIsCaughtASignalEndsTheProcess) {
       ExitedWithCode(0), "");
 }
 
-// The threads of a node are made before signals are caught.
+// The threads of a node are made before signals are caught. ThreadSanitizer delivers a signal only in a call
+// that it intercepts, such as a sleep, and never in std::atomic::wait().
 TEST(StopSignalDeathTest, ASignalOnAnEarlierThreadDoesNotExit) {
   EXPECT_EXIT(
       {
         const auto stop = StopSignal::Create();
         std::atomic<bool> over{false};
-        std::thread earlier([&over] { over.wait(false); });
+        std::thread earlier([&over] {
+          while (!over) std::this_thread::sleep_for(milliseconds(1));
+        });
         (*stop)->CatchNext();
         pthread_kill(earlier.native_handle(), SIGTERM);
         const bool came = (*stop)->Wait(milliseconds(10000));
         over = true;
-        over.notify_all();
         earlier.join();
         std::_Exit(came ? 0 : 3);
       },
