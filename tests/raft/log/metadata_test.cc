@@ -117,6 +117,14 @@ TEST_F(LogMetadataTest, RebuildResumesAfterACrashAtAnyOperation) {
   }
 }
 
+// Recovery would take the vote from the metadata, which hides a segment that lacks it.
+TEST_F(LogMetadataTest, ARebuiltSegmentHasTheVoteWithoutTheMetadata) {
+  disk_.FlipBit(last_, 5000, 0);
+  ASSERT_TRUE(RebuildLog(disk_, {Term{2}, Index{10}}).ok());
+  ASSERT_TRUE(disk_.Remove(kLogMetadataFile).ok());
+  EXPECT_EQ(Recover(disk_).value().contents.hard_state, kVote);
+}
+
 TEST_F(LogMetadataTest, RebuildAfterAFailedOperationIsDurable) {
   constexpr EntryId kBase{Term{2}, Index{10}};
   disk_.FlipBit(SegmentName(Generation{1}), 5000, 0);
