@@ -340,7 +340,7 @@ TEST_P(HistoryRemoval, ReturnsTheSpace) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seed, HistoryRemoval, ::testing::Range<std::uint64_t>(0, 1));
-INSTANTIATE_TEST_SUITE_P(MoreSeeds, HistoryRemoval, SeedRange(1, 5), ::testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(MoreSeeds, HistoryRemoval, SeedRange(1, 9), ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace cairn::kv::stress
