@@ -28,19 +28,22 @@ class ReleasedTest(chart_fixture.ChartTest):
             self.assertEqual(LAST in self.execute(ordinal, "cairnd", "--version"), expected)
 
     def test_under_load_and_back_and_forth(self):
-        values = "--set=auth.rootPassword=secret,tls.extraNames={store.example},storage.size=1.5Gi,global.storageClass=ignored"
+        values = "--set=auth.rootPassword=secret,tls.extraNames={store.example},storage.size=1.5Gi"
+        later_class = "--set=global.storageClass=ignored"  # Claims that exist without a class stay so.
         self.helm("install", "cairn", self.released, values, "--wait")
         self.assert_released(True)
+        self.kubectl("create", "configmap", "cairn-size", "--from-literal=size=3")  # A cluster that 0.4.0 founded has it.
         with RecordedLoad(self.members, self.root_files()) as load:
             self.settle(load, 3)
             for step, is_released in ((["upgrade", "cairn", CHART, "--reuse-values"], False), (["rollback", "cairn", "1"], True),
-                                      (["upgrade", "cairn", CHART, values], False)):
+                                      (["upgrade", "cairn", CHART, values, later_class], False)):
                 self.helm(*step, "--wait")
                 self.settle(load, 3)
                 self.assert_released(is_released)
             self.resize(5)
             self.settle(load, 5)
-            self.assertEqual(self.get("configmap", "cairn-size")["data"]["size"], "5")
+            for name in ("cairn-members", "cairn-size"):
+                self.assertEqual(self.get("configmap", name)["data"]["size"], "5")
             for replicas in (0, 5):
                 self.resize(replicas)
             self.settle(load, 5)
