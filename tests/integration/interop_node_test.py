@@ -12,6 +12,8 @@ INSTALLED = shutil.which("node") and succeeds("node", "-e", "require.resolve('@g
 
 @unittest.skipUnless(INSTALLED, "needs node, and the npm package @grpc/grpc-js in NODE_PATH")
 class NodeTest(GrpcTests, unittest.TestCase):
+    interleaves_uploads = False  # Node.js sends one request after the other, also to etcd.
+
     def connect(self):
         return ProgramClient(self, "node", CLIENTS / "client.js", self.address)
 

@@ -83,8 +83,9 @@ def client_files(cluster):
 class TlsCluster(Cluster):
     """Mutual TLS on both ports. Each node has its own copy of its pair; all share one CA file and one revocation list."""
 
-    def __init__(self, nodes=3, extra=(), binary=None, authority=None, client_name="client"):
+    def __init__(self, nodes=3, extra=(), binary=None, authority=None, client_name="client", hosts=()):
         super().__init__(binary or cairnd_from_environment(), nodes, extra)
+        self.hosts = hosts
         self.authority = authority or Authority(self.directory)
         self.ca = str(self.directory / "ca.crt")
         self.trust(self.authority)
@@ -95,7 +96,7 @@ class TlsCluster(Cluster):
     def secure(self, node):
         node.scheme = "https"
         node.context = client_context(self.ca, self.client_pair)
-        self.install(node, self.authority.issue("member"))
+        self.install(node, self.authority.issue("member", hosts=self.hosts))
         node.extra = [*self.pair_flags(node, ""), *self.pair_flags(node, "peer-"), "--client-cert-auth",
                       "--peer-client-cert-auth", f"--client-crl-file={self.authority.crl}",
                       f"--peer-crl-file={self.authority.crl}"]
@@ -132,7 +133,7 @@ class TlsCluster(Cluster):
         for node in self.nodes:
             node.context = client_context(self.ca, self.client_pair)
         move_clients()
-        self.reloading(lambda: [self.install(node, self.authority.issue("member")) for node in self.nodes])
+        self.reloading(lambda: [self.install(node, self.authority.issue("member", hosts=self.hosts)) for node in self.nodes])
         self.reloading(lambda: self.trust(self.authority))
 
     def etcdctl(self, node, *arguments, stdin=""):

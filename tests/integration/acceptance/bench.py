@@ -107,7 +107,8 @@ class Bench:
         if not self.tls:
             return Cluster(self.binary, nodes, flags)
         # No common name: etcd would take it for a user in the checks of authentication.
-        return TlsCluster(nodes, flags, self.binary, authority=self.cluster and self.cluster.authority, client_name=None)
+        return TlsCluster(nodes, flags, self.binary, authority=self.cluster and self.cluster.authority, client_name=None,
+                          hosts=["localhost"])
 
     def kept(self, name, make):
         """What several checks share and one has to make: made once. What went wrong then goes wrong for each."""

@@ -15,7 +15,9 @@ function connect(settings) {
   if (!options.tls) return new etcd3.Etcd3(settings);
   const [rootCertificate, certChain, privateKey] = options.tls.map(file => fs.readFileSync(file));
   const [username, password] = options.login;
-  return new etcd3.Etcd3({ auth: { username, password }, ...settings, credentials: { rootCertificate, certChain, privateKey } });
+  // grpc-js sends the host as the TLS server name, and Node.js rejects an IP address there.
+  const hosts = [settings.hosts].flat().map(host => host.replace('127.0.0.1', 'localhost'));
+  return new etcd3.Etcd3({ auth: { username, password }, ...settings, hosts, credentials: { rootCertificate, certChain, privateKey } });
 }
 
 const EVENT_MS = 20000;
