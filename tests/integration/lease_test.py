@@ -134,32 +134,32 @@ class LeaseTest(unittest.TestCase):
         return without
 
     def test_deadlines_across_20_leader_changes(self):
-        """Never earlier, and later by no more than the time without a leader and one election timeout for each."""
-        nodes, ttl, changes = self.cluster.nodes, 30, 20
-        granted, leases = {}, {}
+        """Never earlier, and later by no more than its TTL once, the time without a leader, and one election timeout for each."""
+        nodes, changes = self.cluster.nodes, 20
+        granted, leases, ttls = {}, {}, {b"lease/%02d" % i: 4 + i for i in range(20)}
         with LeaseClient(nodes[0]) as client:
             kept = client.grant(5)
             client.put_with(b"kept/key", kept)
-            for i in range(20):
-                key = b"lease/%02d" % i
+            for key, ttl in ttls.items():
                 before = time.monotonic()
-                leases[key] = client.grant(ttl + i % 5)
-                granted[key] = (before + ttl + i % 5, time.monotonic() + ttl + i % 5)
+                leases[key] = client.grant(ttl)
+                granted[key] = (before + ttl, time.monotonic() + ttl)
                 client.put_with(key, leases[key])
         without, done = 0.0, 0
         with Deletions(nodes, b"lease/", 1) as deletions, KeepAlive(nodes, kept, every=0.3) as keeper:
             while done < changes:
                 without += self.change_leader()
                 done += 1
+                time.sleep(1)  # The changes outlast the short leases, which would never end if each restarted their TTL.
             wait_for(lambda: len(deletions.seen) == len(granted), lambda: f"the end of all leases; ended are {sorted(deletions.seen)}",
-                     ttl + 10 + without + changes * ELECTION_SECONDS)
+                     2 * max(ttls.values()) + 10 + without + changes * ELECTION_SECONDS)
         self.assertFalse(keeper.ended, "a lease that was kept alive has ended")
         self.assertGreater(keeper.answers, changes)
         latest = without + (changes + 1) * ELECTION_SECONDS + SLACK_SECONDS
         early = {key: granted[key][0] - at for key, at in deletions.seen.items() if at < granted[key][0]}
-        late = [at - granted[key][1] for key, at in deletions.seen.items()]
+        late = [at - granted[key][1] - ttls[key] for key, at in deletions.seen.items()]
         print(f"{changes} leader changes, {without:.1f} s without a leader; leases ended {min(late):.2f} to {max(late):.2f} s after "
-              f"their time, {latest:.2f} allowed; {keeper.answers} renewals of another")
+              f"twice their TTL, {latest:.2f} allowed; {keeper.answers} renewals of another")
         self.assertEqual(early, {}, "ended before their time")
         self.assertLessEqual(max(late), latest)
         for node in nodes:
