@@ -117,7 +117,8 @@ CachedResponse ResponseToCache(const ApplyContext& context, const KvResult& resu
   return response;
 }
 
-// The cache keeps the error of kPlaceholderTxn as it is, because release 0.7.0 must get the same state.
+// The cache keeps the error of kPlaceholderTxn as it is, because every release must get the same state from
+// one log.
 absl::Status StatusForClient(absl::Status cached) {
   return !cached.ok() && cached == errors::UndecodableTxn() ? errors::NoSpace() : std::move(cached);
 }

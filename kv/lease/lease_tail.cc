@@ -91,8 +91,8 @@ bool LeaseTail::IsChanging(LeaseId id, raft::Index commit) const {
 // - After all logged renewals. Then the last deadline counts, from `at`.
 //
 // The least of these is certain.
-LeaseTail::Renewed LeaseTail::Find(LeaseId id, GrantedLease lease, raft::Index commit, ClusterTime at,
-                                   std::uint64_t slack_ms) const {
+LeaseTail::Renewed LeaseTail::Find(LeaseId id, GrantedLease lease, raft::Index commit, ClusterTime at) const {
+  const std::uint64_t slack_ms = SlackMs(lease);
   std::uint64_t honoured = TtlMs(lease);
   const auto continue_from = [&](ClusterTime time) {
     honoured = std::min(honoured, MsUntil(ClusterTime{lease.deadline.value() + slack_ms}, time));

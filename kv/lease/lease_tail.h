@@ -35,8 +35,7 @@ class LeaseTail {
     std::uint64_t honoured_ms = 0;
   };
   // `lease` is from the table. REQUIRES: !IsChanging().
-  [[nodiscard]] Renewed Find(LeaseId id, GrantedLease lease, raft::Index commit, ClusterTime at,
-                             std::uint64_t slack_ms) const;
+  [[nodiscard]] Renewed Find(LeaseId id, GrantedLease lease, raft::Index commit, ClusterTime at) const;
 
   // Whether a renewal at `time` would move no deadline.
   [[nodiscard]] bool IsRenewedAt(LeaseId id, ClusterTime time) const;

@@ -79,8 +79,7 @@ Response Renewals::Decide(const Request& request, const Turn& turn, const LeaseT
   const std::optional<GrantedLease> found = leases.Find(request.id);
   response.set_result(found ? Response::EXISTS : Response::MISSING);
   if (!found) return response;
-  const std::uint64_t slack_ms = turn.version > 0 ? SlackMs(*found) : 0;  // Release 0.7.0 honours none.
-  const auto [lease, honoured_ms] = tail_.Find(request.id, *found, turn.commit, request.time, slack_ms);
+  const auto [lease, honoured_ms] = tail_.Find(request.id, *found, turn.commit, request.time);
   ClusterTime end = EndOf(lease, elected_);
   if (const auto renewal = unlogged_.find(request.id); renewal != unlogged_.end())
     end = std::max(end, ClusterTime{renewal->second.value() + TtlMs(lease)});

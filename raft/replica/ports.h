@@ -114,9 +114,6 @@ class SnapshotSink {
 // committed an entry of its term, and must not block.
 class LeaderService {
  public:
-  // Members announce this to their peers. Raise it when a service relies on a new duty of later leaders.
-  static constexpr std::uint32_t kVersion = 1;
-
   struct Call {
     std::string body;  // The service replaces the request with its response.
     NodeId from;
@@ -134,7 +131,6 @@ class LeaderService {
     bool log_is_full = false;          // The disk or the applier lags too far for further entries.
     bool heard_quorum = false;         // Since the last turn in which this was set.
     bool is_leaving = false;  // A transfer or a stop follows, so this may be the last chance to append.
-    std::uint32_t version = kVersion;  // The lowest among the voters.
     // Appends a command ahead of all waiting proposals, and returns its index; nullopt if the log takes none.
     // The callback may be null.
     absl::FunctionRef<std::optional<Index>(Payload, ProposeDone)> append;
@@ -197,7 +193,7 @@ struct LeaderCalls {
   };
   bool are_responses = false;
   std::vector<Call> calls;
-  Term term = {};  // Of the sender of requests. Release 0.7.0 sends none.
+  Term term = {};  // Of the sender of requests.
 };
 
 using PeerMessage = std::variant<RaftMessage, ForwardedProposals, ForwardRejected, LeaderCalls>;
@@ -216,7 +212,6 @@ class PeerPort {
     // Bulk data queues in either direction, and has recently moved from end to end.
     bool congested = false;
     bool connected = false;
-    std::uint32_t service_version = 0;  // LeaderService::kVersion at the last handshake; 0 without one.
   };
   [[nodiscard]] virtual Link LinkTo(NodeId /*peer*/) const { return {}; }
   virtual void SendSnapshot(NodeId to, Term term) = 0;  // Completes with OnSnapshotSent().

@@ -285,11 +285,11 @@ class PeerMessageReader {
                       .entries = {},
                       .commit = Index{in.commit()},
                       .previous_nonce = in.previous_nonce()};
-    CAIRN_RETURN_IF_ERROR(ReadEntries(in.entries(), ClusterTime{in.time()}, out));
+    CAIRN_RETURN_IF_ERROR(ReadEntries(in.entries(), out));
     return Core(std::move(out));
   }
 
-  absl::Status ReadEntries(const wire::Entries& in, ClusterTime time, AppendRequest& out) {
+  absl::Status ReadEntries(const wire::Entries& in, AppendRequest& out) {
     const int count = in.kinds_size();
     if (in.term_steps_size() != count || in.time_steps_size() != count ||
         in.proposals().origin_of_size() != count) {
@@ -303,6 +303,7 @@ class PeerMessageReader {
     CAIRN_ASSIGN_OR_RETURN(std::vector<Payload> payloads, ReadPayloads(in.payloads(), count));
     out.entries.reserve(ids.size());
     EntryId id = out.previous;
+    ClusterTime time;
     for (int i = 0; i < count; ++i) {
       if (in.kinds(i) > static_cast<std::uint32_t>(EntryKind::kMembership)) {
         return Malformed("an entry of an unknown kind");

@@ -25,9 +25,8 @@ struct Hello {
   // These two fields are for TransportHooks::admits_run.
   Index last = {};  // Of the sender's log.
   std::uint64_t token_checksum = 0;
-  bool is_too_old = false;         // The sender runs a release before 0.7.0.
+  bool is_too_old = false;         // The sender runs a release before 0.8.0.
   std::uint64_t receiver_tag = 0;  // From TransportHooks::tag_of.
-  std::uint32_t service_version = 0;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

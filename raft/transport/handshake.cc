@@ -26,8 +26,7 @@ Hello MakeHello(const HandshakeIdentity& self, NodeId receiver) {
           .lineage = self.lineage != nullptr ? self.lineage->Describe() : Lineage(),
           .run = self.run,
           .last = self.lineage != nullptr ? self.lineage->last_index() : Index{},
-          .token_checksum = self.token_checksum,
-          .service_version = LeaderService::kVersion};
+          .token_checksum = self.token_checksum};
 }
 
 absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const KnownMember& known) {
@@ -45,8 +44,8 @@ absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const
   }
   if (hello.is_too_old) {
     return absl::FailedPreconditionError(fmt::format(
-        "member {:x} runs a release before 0.7.0, and member {:x} cannot run beside it: stop all members and "
-        "upgrade them, or upgrade to 0.7.0 first",
+        "member {:x} runs a release before 0.8.0, and member {:x} cannot run beside it: stop all members and "
+        "upgrade them, or upgrade to 0.8.0 first",
         hello.member, self.self));
   }
   if (hello.receiver != self.self) {

@@ -125,7 +125,6 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream,
     unreachable_reported_ = false;
     old = std::exchange(stream_, std::move(stream));
     run_ = hello.run;
-    service_version_ = hello.service_version;
     last_write_ = doubted_until_ = StreamPacer::Clock::now();
     pacer_.emplace(queue_, environment_.options.queue_delay);
   }
@@ -211,25 +210,17 @@ bool PeerLink::WasSilent(StreamPacer::Clock::time_point now) const {
 
 PeerPort::Link PeerLink::load() const {
   absl::MutexLock lock(&mu_);
-  if (stream_ == nullptr) return {.service_version = service_version_};
+  if (stream_ == nullptr) return {};
   const auto now = StreamPacer::Clock::now();
   const bool is_doubted = now < doubted_until_ || WasSilent(now);
-  return {.budget = is_doubted ? 0 : pacer_->budget(),
-          .congested = pacer_->IsCongested(now),
-          .connected = true,
-          .service_version = service_version_};
-}
-
-std::uint32_t PeerLink::ServiceVersion() const {
-  const absl::MutexLock lock(&mu_);
-  return service_version_;
+  return {
+      .budget = is_doubted ? 0 : pacer_->budget(), .congested = pacer_->IsCongested(now), .connected = true};
 }
 
 PeerStats PeerLink::stats() const {
   const std::optional<RunId> run = connected_run();
   PeerStats stats{.id = id_,
                   .connected = run.has_value(),
-                  .service_version = ServiceVersion(),
                   .bytes_sent = Get(bytes_sent_),
                   .bytes_received = Get(bytes_received_),
                   .frames_sent = Get(frames_sent_),

@@ -64,8 +64,6 @@ class PeerLink {
   [[nodiscard]] PeerStats stats() const ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  [[nodiscard]] std::uint32_t ServiceVersion() const ABSL_LOCKS_EXCLUDED(mu_);
-
   // The events to report to the replica for dropped messages.
   struct Lost {
     bool unreachable = false;
@@ -86,7 +84,6 @@ class PeerLink {
   SendQueue queue_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<ByteStream> stream_ ABSL_GUARDED_BY(mu_);  // Null while disconnected.
   RunId run_ ABSL_GUARDED_BY(mu_);                           // At the other end of stream_.
-  std::uint32_t service_version_ ABSL_GUARDED_BY(mu_) = 0;   // Likewise, or of the last stream.
   std::optional<StreamPacer> pacer_ ABSL_GUARDED_BY(mu_);    // Set while stream_ is.
   StreamPacer::Clock::time_point last_write_ ABSL_GUARDED_BY(mu_);
   StreamPacer::Clock::time_point doubted_until_ ABSL_GUARDED_BY(mu_);  // See WasSilent().

@@ -27,8 +27,7 @@ struct RoundTripHistogram {
 // Traffic counters for one peer, since SetPeers() added it.
 struct PeerStats {
   NodeId id;
-  bool connected = false;             // A stream has completed its handshake.
-  std::uint32_t service_version = 0;  // Of the last handshake; 0 without one.
+  bool connected = false;  // A stream has completed its handshake.
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;
   std::uint64_t frames_sent = 0;

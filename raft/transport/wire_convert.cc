@@ -81,12 +81,11 @@ void ToWire(const Hello& hello, wire::Hello& out) {
   out.set_receiver(hello.receiver.value());
   out.set_incarnation(hello.incarnation.value());
   out.set_run(hello.run.value());
-  out.set_paces(!hello.is_too_old);
   out.set_last_index(hello.last.value());
   out.set_token_checksum(hello.token_checksum);
-  out.set_knows_calls(!hello.is_too_old);
+  out.set_knows_calls(true);
   out.set_receiver_tag(hello.receiver_tag);
-  out.set_service_version(hello.service_version);
+  out.set_service_version(hello.is_too_old ? 0 : 1);
   if (hello.lineage != Lineage()) ToWire(hello.lineage, *out.mutable_lineage());
 }
 
@@ -100,9 +99,8 @@ Hello FromWire(const wire::Hello& in) {
           .run = RunId{in.run()},
           .last = Index{in.last_index()},
           .token_checksum = in.token_checksum(),
-          .is_too_old = !in.knows_calls(),
-          .receiver_tag = in.receiver_tag(),
-          .service_version = in.service_version()};
+          .is_too_old = in.service_version() == 0,
+          .receiver_tag = in.receiver_tag()};
 }
 
 void ToWire(const EntryId& id, wire::EntryId& out) {

@@ -443,7 +443,6 @@ raft::PeerPort::Link SimProcess::LinkTo(NodeId peer) const {
   const bool connected = env_.process_of(peer) != nullptr;
   Link link = connected ? env_.net.LoadOf(id_, peer) : Link();
   link.connected = connected;
-  link.service_version = raft::LeaderService::kVersion;
   return link;
 }
 

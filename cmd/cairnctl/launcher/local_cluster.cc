@@ -90,10 +90,7 @@ GlobalOptions LaunchedCluster::ClientOptions(const std::vector<int>& nodes) cons
   for (const int node : nodes)
     options.endpoints += (options.endpoints.empty() ? "" : ",") + layout_.Endpoint(node);
   if (layout_.secure) {
-    // A cluster that an earlier release started has the root certificate only under its other name.
-    std::error_code error;
-    const bool has_root = std::filesystem::exists(layout_.certificates() + "/root.crt", error);
-    const std::string stem = layout_.certificates() + (has_root ? "/root" : "/client");
+    const std::string stem = layout_.certificates() + "/root";
     options.tls.options = {
         .ca_file = layout_.certificates() + "/ca.crt", .cert_file = stem + ".crt", .key_file = stem + ".key"};
   }

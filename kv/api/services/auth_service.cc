@@ -237,10 +237,7 @@ Task ServeLogout(UnaryCall& call) {
     const std::string body = logout.SerializeAsString();
     CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kLogin, body));
     CAIRN_CO_RETURN_IF_ERROR(call.result().status);
-    // Release 0.7.0, whose service version is 0, ignores a logout.
-    const auto& transport = call.backend().deps.metrics.transport;
-    const raft::TransportStats stats = transport ? transport() : raft::TransportStats{};
-    response.set_ended(std::ranges::count(stats.peers, 0U, &raft::PeerStats::service_version) == 0);
+    response.set_ended(true);
   }
   co_return call.Respond(ResultOf(response, call.backend().deps.reader.current_revision()));
 }

@@ -13,7 +13,7 @@ inline constexpr char kExchangePath[] = "/cairn.kv.v1.PeerReports/Exchange";
 inline constexpr char kEnrollPath[] = "/cairn.kv.v1.Enrollment/Enroll";
 // The only call that a process serves while it waits to join.
 inline constexpr char kProbePath[] = "/cairn.kv.v1.Enrollment/Probe";
-// How such a process rejects the other calls. Release 0.7.0 depends on the text.
+// How such a process rejects the other calls.
 inline constexpr char kWaitsToJoin[] = "it waits to join the cluster";
 
 // Begins one of the supervisor's calls. If no running member is at the URL, the report says what is.

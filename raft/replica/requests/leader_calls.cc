@@ -92,7 +92,6 @@ void ServedCalls::Serve(const Turn& turn) {
   }
   const bool ticked = std::exchange(tick_, turn.tick) != turn.tick;
   if (!ticked && arrived_.empty() && service_->idle()) return;
-  if (ticked) version_ = LowestVersion();
   // A leaving turn has the time of the last one, which is too early for new calls.
   std::vector<LeaderService::Call> calls;
   if (!turn.is_leaving) calls.swap(arrived_);
@@ -116,7 +115,6 @@ void ServedCalls::Serve(const Turn& turn) {
                                                     .log_is_full = turn.log_is_full,
                                                     .heard_quorum = ticked && TakeQuorumContact(),
                                                     .is_leaving = turn.is_leaving,
-                                                    .version = version_,
                                                     .append = append});
   if (outcome.time_passes) parts_.clock.Run(turn.now);
   std::ranges::move(outcome.responses, std::back_inserter(unconfirmed_));
@@ -130,15 +128,6 @@ bool ServedCalls::TakeQuorumContact() {
   if (!QuorumAgrees(core_.config(), was_heard)) return false;
   heard_.clear();
   return true;
-}
-
-std::uint32_t ServedCalls::LowestVersion() const {
-  std::uint32_t version = LeaderService::kVersion;
-  for (const NodeId id : core_.config().All()) {
-    if (id != parts_.options.core.self && core_.config().IsVoter(id))
-      version = std::min(version, parts_.peers.LinkTo(id).service_version);
-  }
-  return version;
 }
 
 // A round also confirms the calls of earlier ones, which arrived before it began.

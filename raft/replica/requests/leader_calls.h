@@ -109,7 +109,6 @@ class ServedCalls {
 
  private:
   [[nodiscard]] bool TakeQuorumContact();
-  [[nodiscard]] std::uint32_t LowestVersion() const;
 
   const Parts parts_;
   Core& core_ = parts_.core;
@@ -122,7 +121,6 @@ class ServedCalls {
   std::uint64_t confirmed_round_ = 0;
   std::uint64_t first_round_ = 0;      // Of the calls that waited for the first commit.
   std::optional<std::uint64_t> tick_;  // Of the service's last turn in this term.
-  std::uint32_t version_ = 0;          // As of that tick.
   std::vector<NodeId> heard_;          // Since a quorum was last found among them.
 };
 

@@ -27,10 +27,7 @@ void Write(const SnapshotBegin& in, wire::SnapshotPart& out) {
   begin.set_manifest(in.manifest);
 }
 
-void Write(const SnapshotResume& in, wire::SnapshotPart& out) {
-  ToWire(in.from, *out.mutable_resume());
-  out.set_sends_receipts(true);  // Release 0.7.0 paces only then.
-}
+void Write(const SnapshotResume& in, wire::SnapshotPart& out) { ToWire(in.from, *out.mutable_resume()); }
 
 void Write(const SnapshotChunk& in, wire::SnapshotPart& out) {
   wire::SnapshotChunk& chunk = *out.mutable_chunk();

@@ -92,7 +92,6 @@ class LessorTest : public testing::Test {
                                                    .log_is_full = log_is_full_,
                                                    .heard_quorum = has_quorum_,
                                                    .is_leaving = is_leaving_,
-                                                   .version = version_,
                                                    .append = append});
     time_passes_ = outcome.time_passes;
     std::vector<std::string> results;
@@ -128,7 +127,6 @@ class LessorTest : public testing::Test {
   bool has_quorum_ = true;
   bool is_leaving_ = false;
   bool time_passes_ = false;
-  std::uint32_t version_ = raft::LeaderService::kVersion;
   std::optional<raft::MonotonicTime> arrived_;
   std::int64_t too_large_ = 0;  // The keys of the leases up to this one do not fit.
   const std::shared_ptr<void> claim_ = std::make_shared<int>();
@@ -206,18 +204,6 @@ TEST_F(LessorTest, ALeaderThatLeavesLogsItsRenewalsAtOnce) {
   EXPECT_EQ(Appends(), "");
   is_leaving_ = true;
   EXPECT_EQ(Appends(), "[2|]");
-}
-
-TEST_F(LessorTest, ThereIsNoSlackBesideAVoterThatWouldNotHonourIt) {
-  version_ = 0;
-  Grant(1, 10'000);
-  EXPECT_EQ(Turn({1}), "");
-  now_ += 500;
-  EXPECT_EQ(Turn(), "7000");
-  now_ += 2000;
-  EXPECT_EQ(Turn({1}), "7000") << "it neither waits again nor shrinks";
-  Commit();
-  EXPECT_EQ(Turn({1}), "10000");
 }
 
 TEST_F(LessorTest, TheWaitForTheFirstCommitDoesNotShortenAPromise) {

@@ -19,7 +19,6 @@ using testing::SizeIs;
 class EchoService final : public LeaderService {
  public:
   Outcome Serve(Turn turn) override {
-    version = turn.version;
     for (Call& call : turn.calls) {
       static_cast<void>(turn.append(Payload::FromString(call.body), nullptr));
       call.body += call.arrived ? " late" : "!";
@@ -28,8 +27,6 @@ class EchoService final : public LeaderService {
   }
   [[nodiscard]] bool idle() const override { return true; }
   void Reset() override {}
-
-  std::uint32_t version = 0;
 };
 
 class ReplicaCalls : public testing::Test {
@@ -131,16 +128,6 @@ TEST_F(ReplicaCalls, ARequestOfTheLeadersTermNeedsNoFurtherConfirmationAmongThre
   node_.Deliver(kPeer, LeaderCalls{.calls = {{.token = 8, .body = "b"}}, .term = node_.term()});
   EXPECT_THAT(node_.Sent<LeaderCalls>(kPeer), SizeIs(1));
   EXPECT_THAT(node_.Sent<LeaderCalls>(kOther), IsEmpty());
-}
-
-TEST_F(ReplicaCalls, TheServiceLearnsTheLowestVersionOfTheVoters) {
-  node_.peers.links[kPeer].service_version = LeaderService::kVersion;
-  node_.Lead();
-  Hear(1);
-  EXPECT_EQ(service_.version, 0U);
-  node_.peers.links[kOther].service_version = LeaderService::kVersion + 1;
-  Hear(1);
-  EXPECT_EQ(service_.version, LeaderService::kVersion);
 }
 
 TEST_F(ReplicaCalls, ClusterTimeRunsWhileTheServiceSaysSo) {

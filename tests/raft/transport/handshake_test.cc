@@ -60,7 +60,7 @@ TEST(Handshake, EachRejectionHasItsOwnMessage) {
   };
   has(rejection([](Hello& h) { h.protocol = 2; }, peer), "protocol");
   has(rejection([](Hello& h) { h.cluster = ClusterId{101}; }, peer), "cluster 65");
-  has(rejection([](Hello& h) { h.is_too_old = true; }, peer), "before 0.7.0");
+  has(rejection([](Hello& h) { h.is_too_old = true; }, peer), "before 0.8.0");
   has(rejection([](Hello& h) { h.receiver = NodeId{3}; }, peer), "looks for member 3");
   has(rejection([](Hello& h) { h.member = NodeId{1}; }, peer), "second node with its identity");
   has(rejection([](Hello&) {}, {.removed = true, .incarnation = {}}), "was removed");
