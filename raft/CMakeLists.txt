@@ -14,7 +14,8 @@ cairn_library(cairn_replica
           replica/cluster_clock.cc replica/group.cc replica/leadership_transfer.cc replica/log_queue.cc replica/log_retention.cc
           replica/metrics.cc replica/peer_table.cc replica/replica.cc replica/restart.cc replica/snapshot_transfers.cc
           replica/fairness/delay_window.cc replica/fairness/fair_queue.cc replica/fairness/flow.cc
-          replica/requests/admission.cc replica/requests/client_requests.cc replica/requests/leader_calls.cc
+          replica/requests/admission.cc replica/requests/client_requests.cc replica/requests/committed_proposals.cc
+          replica/requests/leader_calls.cc replica/requests/pending_changes.cc
           replica/requests/pending_proposals.cc replica/requests/pending_reads.cc
           replica/runtime/apply_worker.cc replica/runtime/inbox.cc replica/runtime/inline_executor.cc
           replica/runtime/log_worker.cc replica/runtime/runtime.cc

@@ -40,6 +40,7 @@ std::unique_ptr<Writer> KvStateMachine::NewWriter() {
   return std::make_unique<Writer>(store_.generation(), WriterOptions{.batch_bytes = options_.batch_bytes,
                                                                      .feed_bytes = options_.feed_bytes,
                                                                      .between_batches = [this] {
+                                                                       ++batches_;
                                                                        store_.FreezeIndex(Freeze::kIfFull);
                                                                        return store_.AwaitDiskSpace();
                                                                      }});
@@ -153,6 +154,7 @@ absl::Status KvStateMachine::Commit() {
   CAIRN_ASSERT(writer_->between_entries(), "the entry after {} is partly applied",
                writer_->state().applied.index);
   CAIRN_RETURN_IF_ERROR(writer_->Commit());
+  ++batches_;
   const Writer::Visible visible = writer_->TakeVisible();
   if (follow_phase_ != writer_->follow().phase) {
     follow_phase_ = writer_->follow().phase;

@@ -49,6 +49,7 @@ class KvStateMachine final : public raft::StateMachine {
   [[nodiscard]] raft::EntryId flushed() const override { return store_.flushed(); }
   [[nodiscard]] std::uint64_t unflushed_bytes() const override;
   [[nodiscard]] bool has_compaction_backlog() const override;
+  [[nodiscard]] std::uint64_t progress() const override { return batches_; }
   absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> OpenSnapshot() override;
   absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> ReceiveSnapshot(const raft::SnapshotMeta& meta,
                                                                       std::string_view manifest) override;
@@ -74,8 +75,9 @@ class KvStateMachine final : public raft::StateMachine {
   const Options options_;
   RevisionFeed* feed_ = nullptr;
   LeaseCounts lease_counts_;
-  AuthEffects auth_effects_;        // For the open batch.
-  std::unique_ptr<Writer> writer_;  // Writes to the current generation.
+  std::atomic<std::uint64_t> batches_ = 0;  // Written to the store, also within an entry.
+  AuthEffects auth_effects_;                // For the open batch.
+  std::unique_ptr<Writer> writer_;          // Writes to the current generation.
   std::atomic<FollowPhase> follow_phase_{writer_->follow().phase};
   std::vector<PendingResponse> pending_responses_;  // For the open batch.
   std::vector<DigestReport> digest_reports_;        // For the open batch.

@@ -175,6 +175,7 @@ absl::Status MemberChanges::ExecuteExclusively(Planner plan, absl::Time deadline
                             [set = result.Setter()](const auto& applied) { set(applied.status()); });
     const absl::Status made = AwaitUntil(result, deadline);
     if (WasNotAppended(made)) continue;  // Another change is in flight, or the leader changed.
+    if (absl::IsAborted(made) && !raft::RaftErrorOf(made)) return errors::Unhealthy();
     CAIRN_RETURN_IF_ERROR(made);
     // A joint change is complete once the joint configuration is left. A removed leader cannot wait for that;
     // its successor completes the change.

@@ -12,8 +12,8 @@
 #include "raft/replica/group.h"
 
 // Validates membership requests and translates them into Raft changes. Pure functions of the leader's view,
-// with etcd's errors. A change that would leave no active quorum is rejected before it is appended, because
-// it takes effect on append (Raft thesis §4.1).
+// with etcd's errors. A change that would leave no recently active quorum is rejected here at once. The
+// replica then checks that the quorum responds now (raft/replica/requests/pending_changes.h).
 namespace cairn::kv {
 
 struct ClusterView {

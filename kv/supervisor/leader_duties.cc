@@ -85,9 +85,9 @@ std::string LeaderDuties::DeclareFirstSize(const Step& step) {
   return "";
 }
 
-// Raft counts a member as active for up to two election timeouts after it has died. A change that relied on
-// it could leave a configuration without a quorum, so each is planned again with only those that have a new
-// entry.
+// Raft counts a member as active for up to two election timeouts after it has died, and while its disk hangs.
+// The replica holds back a change without a responding quorum, but the rules ask for more than that. So each
+// change is planned again with only those members that have a new entry.
 std::vector<raft::NodeId> LeaderDuties::Confirm(const Step& step) {
   const raft::GroupStatus& status = step.facts.raft;
   if (confirmation_ &&

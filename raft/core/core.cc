@@ -162,6 +162,20 @@ absl::Status Core::ChangeMembership(ProposalId id, const MembershipChange& chang
   return absl::OkStatus();
 }
 
+ReadRound Core::StartHeartbeatRound() {
+  CAIRN_ASSERT(is_leader(), "a heartbeat round without leading term {}", state_->term);
+  const ReadRound round = state_->as_leader()->reads.AdvanceRound();
+  SendHeartbeats(*state_, HeartbeatScope::kAllPeers);
+  return round;
+}
+
+bool Core::HasConfirmed(NodeId id, ReadRound round) const {
+  CAIRN_ASSERT(is_leader(), "a heartbeat round without leading term {}", state_->term);
+  const auto& peers = state_->as_leader()->peers;
+  const auto peer = peers.find(id);
+  return id == state_->self() || (peer != peers.end() && peer->second.confirmed_round >= round);
+}
+
 absl::Status Core::TransferLeadership(NodeId to, int extra_ticks) {
   return StartTransfer(*state_, to, extra_ticks);
 }

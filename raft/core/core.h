@@ -76,6 +76,11 @@ class Core {
   // committed yet. InvalidArgument: see ApplyChange().
   absl::Status ChangeMembership(ProposalId id, const MembershipChange& change, ClusterTime now);
 
+  // Sends all peers a heartbeat of a new round, and returns the round. REQUIRES: is_leader().
+  ReadRound StartHeartbeatRound();
+  // Whether `id` is this member, or has responded to `round` or a later one. REQUIRES: is_leader().
+  [[nodiscard]] bool HasConfirmed(NodeId id, ReadRound round) const;
+
   // Leader only (thesis 3.10). InvalidArgument: `to` is unknown or a learner. A transfer to itself is a
   // no-op. The target has an election timeout plus `extra_ticks` to catch up and campaign.
   absl::Status TransferLeadership(NodeId to, int extra_ticks = 0);

@@ -29,6 +29,9 @@ class ReadQueue {
   // round is in flight. REQUIRES: an entry of the current term is committed.
   bool StartRound(Index commit);
 
+  // Starts a round without new reads. The reads in flight then need this one, which proves no less.
+  ReadRound AdvanceRound() { return round_ = Next(round_); }
+
   struct Confirmed {
     Index index;
     std::vector<PendingRead> reads;

@@ -127,7 +127,8 @@ class Group {
   virtual void TransferLeadership(std::optional<NodeId> to, absl::AnyInvocable<void(absl::Status)> done) = 0;
 
   // Leader only. `done` gets the entry's outcome, or a status without a RaftError: FailedPrecondition if this
-  // member is not the leader or another change is in flight, InvalidArgument if the change is invalid.
+  // member is not the leader or another change is in flight, InvalidArgument if the change is invalid, and
+  // Aborted if it changes the voters and no quorum of the new ones responds after this call.
   virtual void ChangeMembership(MembershipChange change, ProposeDone done) = 0;
 };
 

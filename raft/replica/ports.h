@@ -62,6 +62,8 @@ class StateMachine {
   [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
   // Whether a compaction backlog requires the leader to throttle writes. Thread-safe and cheap.
   [[nodiscard]] virtual bool has_compaction_backlog() const { return false; }
+  // Changes while a long Apply() advances. Thread-safe and cheap.
+  [[nodiscard]] virtual std::uint64_t progress() const { return 0; }
 
   // Opens a consistent image of the flushed state for sending. Any thread but the replica's: may take
   // milliseconds.

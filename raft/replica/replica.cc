@@ -135,7 +135,7 @@ void Replica::TransferLeadership(std::optional<NodeId> to, TransferDone done) {
 
 void Replica::ChangeMembership(MembershipChange change, ProposeDone done) {
   if (IsRejecting()) return clients_.proposals.Reject(std::move(done), RejectionReason());
-  clients_.changes.push_back({.change = std::move(change), .done = std::move(done)});
+  clients_.changes.Add({.change = std::move(change), .done = std::move(done)});
 }
 
 void Replica::PeersChanged() {
@@ -163,6 +163,7 @@ void Replica::Tick() {
   // outcome instead of a rejection. Under sustained overload, every dequeued proposal would be that old.
   if (leader_) clients_.proposals.RejectExpiringBy(request_tick_ + timeout_ticks_ / 3);
   if (LeaderlessForLong()) clients_.FailWithoutLeader();
+  clients_.committed.Tick(ports_.machine.progress(), request_tick_, timeout_ticks_);
   backlog_.Tick(log_end_, tick_);
   TickSnapshots();
   SetThrottle();
@@ -236,6 +237,7 @@ void Replica::OnLogPersisted(WriteNumber number) {
 void Replica::OnApplied(Index index) {
   if (!failure_.ok()) return;
   backlog_.Applied(index, tick_);
+  clients_.committed.Applied(index, request_tick_);
   clock_.Applied(backlog_.applied_time());
   core_.Applied(backlog_.applied());
   retention_.Applied(backlog_.applied());
@@ -429,7 +431,7 @@ void Replica::ProposeWaiting(MonotonicTime now) {
 }
 
 void Replica::ChangeMembershipNow(MonotonicTime now) {
-  for (auto& [change, done] : std::exchange(clients_.changes, {})) {
+  for (auto& [change, done] : clients_.changes.TakeReady(core_, request_tick_)) {
     const ProposalId id = clients_.proposals.next_id();
     absl::Status status = core_.ChangeMembership(id, change, clock_.TimeForProposal(now));
     if (status.ok()) {
@@ -551,6 +553,7 @@ void Replica::Apply(std::vector<Entry> committed) {
     items.push_back({.entry = std::move(entry), .done = std::move(done)});
   }
   backlog_.Submitted(last, time, bytes, tick_);
+  clients_.committed.Track(items, request_tick_);
   ports_.apply.Apply(std::move(items));
 }
 

@@ -37,8 +37,7 @@ namespace cairn::raft {
 // Not thread-safe. Ports must not call back synchronously; their completions belong to a later turn.
 class Replica final : public ReplicaEvents {
  public:
-  // All must outlive the replica. It calls only flushed(), unflushed_bytes() and has_compaction_backlog() on
-  // `machine`.
+  // All must outlive the replica. It calls only the thread-safe const methods of `machine`.
   struct Ports {
     LogPort& log;
     ApplyPort& apply;

@@ -1,5 +1,6 @@
 """Disks that are full, or fill up under a running node. Needs the right to mount, and is skipped without it."""
 
+import concurrent.futures
 import contextlib
 import errno
 import os
@@ -174,6 +175,19 @@ class FullDiskTest(unittest.TestCase):
 
     def test_a_followers_disk(self):
         self.one_of_three(leads=False, leave=12 * MIB, value_bytes=65536)
+
+    def test_puts_without_a_deadline_end_at_a_member_that_waits_for_space(self):
+        with self.cluster() as cluster, concurrent.futures.ThreadPoolExecutor(4) as pool:
+            victim = cluster.nodes[cluster.nodes.index(cluster.leader()) - 1]
+
+            def write(number):
+                rpc = Rpc(victim.client, seconds=60)
+                while (result := outcome(rpc.Put, key=b"k%d" % number, value=os.urandom(200_000))) == "OK":
+                    pass
+                return result
+            fill(victim.data.parent, 12 * MIB)
+            for result in pool.map(write, range(4)):
+                self.assertIn("etcdserver:", result)
 
     def test_the_disk_of_the_log_alone(self):
         cluster = Cluster(CAIRND, extra=["--snapshot-count", "1000000"])

@@ -330,6 +330,19 @@ TEST(Replica, MembersAreReplacedUnderLoadWithCrashes) {
   }
 }
 
+// A new leader takes all its peers for active.
+TEST(Replica, ARemovalAfterATransferDoesNotCountAMemberThatIsDown) {
+  Cluster cluster(OptionsOf(3, 32));
+  cluster.StartAll();
+  ASSERT_TRUE(LeadBy(cluster, 1));
+  cluster.Crash(3, CrashKind::kPower);
+  ASSERT_TRUE(LeadBy(cluster, 2));
+  const auto removal = cluster.Change({Remove(1)});
+  ASSERT_TRUE(cluster.RunUntil([&] { return removal->calls > 0; }, 2 * kSecond));
+  EXPECT_TRUE(absl::IsAborted(removal->status)) << removal->status;
+  EXPECT_TRUE(ChangeTo(cluster, Remove(3)));
+}
+
 // Member 3 was away when 4 joined, and knows nothing of it; 4 leads.
 TEST(Replica, MemberAcceptsALeaderThatJoinedWhileItWasDown) {
   ClusterOptions options = OptionsOf(3, 31);
@@ -338,6 +351,8 @@ TEST(Replica, MemberAcceptsALeaderThatJoinedWhileItWasDown) {
   cluster.StartAll();
   ASSERT_TRUE(LeadBy(cluster, 1));
   cluster.Crash(3, CrashKind::kPower);
+  cluster.Change({{.kind = raft::MembershipStep::Kind::kAddLearner, .id = raft::NodeId{4}}});
+  cluster.Run(kSecond);
   ASSERT_TRUE(ChangeTo(cluster, Add(4)));
   cluster.Run(kSecond);
   cluster.process(*cluster.Leader()).Post([](raft::Replica& replica) {

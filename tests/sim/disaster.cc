@@ -170,9 +170,16 @@ class Disaster {
     for (const std::uint64_t other : unreachable)
       cluster_.net().CutBoth(raft::NodeId{id}, raft::NodeId{other});
     cluster_.member(id).ReplaceVolume({.files = {.cluster = cluster, .incarnation = raft::Incarnation{id}}});
-    cluster_.Change({{.kind = raft::MembershipStep::Kind::kAddVoter, .id = raft::NodeId{id}}});
+    cluster_.Change({{.kind = raft::MembershipStep::Kind::kAddLearner, .id = raft::NodeId{id}}});
     cluster_.Start(id);
     AwaitServing({id}, keys);
+    Retry(
+        [&] {
+          const auto promoted =
+              cluster_.Change({{.kind = raft::MembershipStep::Kind::kAddVoter, .id = raft::NodeId{id}}});
+          return cluster_.RunUntil([&] { return promoted->calls > 0; }, kSecond) && promoted->status.ok();
+        },
+        fmt::format("the promotion of member {}", id));
     return id;
   }
 

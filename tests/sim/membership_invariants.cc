@@ -7,6 +7,7 @@
 
 #include "raft/base/assert.h"
 #include "raft/core/core_state.h"
+#include "raft/core/quorum.h"
 
 namespace cairn::sim {
 namespace {
@@ -17,6 +18,35 @@ constexpr std::uint64_t kTicksToNoticeFailure = 65;
 constexpr std::uint64_t kTicksBeforeDisplacement = 800;
 
 }  // namespace
+
+void MembershipInvariants::Started(raft::NodeId id) {
+  running_[id] = {};
+  for (const auto& [other, process] : running_) {
+    for (const std::weak_ptr<Request>& each : process.requests) {
+      if (const auto request = each.lock()) request->have_run.insert(id);
+    }
+  }
+}
+
+std::shared_ptr<MembershipInvariants::Request> MembershipInvariants::ChangeRequested(raft::NodeId id) {
+  auto request = std::make_shared<Request>();
+  for (const auto& [each, process] : running_) request->have_run.insert(each);
+  std::erase_if(running_[id].requests, [](const auto& each) { return each.expired(); });
+  running_[id].requests.push_back(request);
+  return request;
+}
+
+// A member that fails after the request is a fault like any other. One that was down all along must not
+// count.
+void MembershipInvariants::CheckQuorumRuns(raft::NodeId id, const raft::MemberConfig& after) {
+  const auto& requests = running_[id].requests;
+  const auto oldest = std::ranges::find_if(requests, [](const auto& each) { return !each.expired(); });
+  CAIRN_ASSERT(oldest != requests.end(), "member {} appends a change that nobody has asked for", id);
+  const std::shared_ptr<Request> request = oldest->lock();
+  CAIRN_ASSERT(
+      raft::QuorumAgrees(after, [&](raft::NodeId voter) { return request->have_run.contains(voter); }),
+      "member {} changes to {} voters, of which no quorum runs", id, after.voters.size());
+}
 
 void MembershipInvariants::OnReceive(raft::NodeId id, raft::NodeId from, const raft::RaftMessage& message) {
   Process& process = running_[id];
@@ -40,12 +70,13 @@ void MembershipInvariants::OnOutput(raft::NodeId id, const raft::Core& core, con
     leader.ticks = 0;
     leader.peers.clear();
   }
-  if (store_.declared_sizes().empty()) return;
   for (const raft::Entry& entry : output.entries) {
     if (entry.kind != raft::EntryKind::kMembership || entry.id.term != core.term()) continue;
     const raft::MemberConfig& before = raft::Inspect(core).configs.At(Previous(entry.id.index));
     const raft::MemberConfig& after = raft::Inspect(core).configs.At(entry.id.index);
     if (before.joint()) continue;
+    if (after.voters != before.voters) CheckQuorumRuns(id, after);
+    if (store_.declared_sizes().empty()) continue;
     CAIRN_ASSERT(before == running_[id].config_at_plan,
                  "member {} appends change {}, which it planned without the previous one", id,
                  entry.id.index);

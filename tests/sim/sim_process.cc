@@ -512,8 +512,10 @@ void SimProcess::TransferLeadership(std::optional<NodeId> to, absl::AnyInvocable
 }
 
 void SimProcess::ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) {
-  Post([change = std::move(change), done = std::move(done)](Replica& replica) mutable {
-    replica.ChangeMembership(std::move(change), std::move(done));
+  Post([this, change = std::move(change), done = std::move(done)](Replica& replica) mutable {
+    replica.ChangeMembership(std::move(change),
+                             [request = env_.oracle.membership().ChangeRequested(id_),
+                              done = std::move(done)](auto result) mutable { done(std::move(result)); });
   });
 }
 

@@ -36,7 +36,7 @@ void ClientRequests::FailAll(const absl::Status& reason) {
   reads.FailAll(RaftError::kStopped, MessageOf(reason));
   calls.FailAll(reason);
   transfers.FailAll(RaftError::kStopped, MessageOf(reason));
-  for (auto& [change, done] : std::exchange(changes, {})) proposals.Reject(std::move(done), reason);
+  changes.FailAll(reason);
 }
 
 void ClientRequests::DeliverResponses(ReplicaMetrics& metrics) {

@@ -13,7 +13,9 @@
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/options.h"
+#include "raft/replica/requests/committed_proposals.h"
 #include "raft/replica/requests/leader_calls.h"
+#include "raft/replica/requests/pending_changes.h"
 #include "raft/replica/requests/pending_proposals.h"
 #include "raft/replica/requests/pending_reads.h"
 
@@ -71,16 +73,12 @@ class PendingTransfers {
 
 // All pending local requests, and the operations common to them. Not thread-safe; owned by Replica.
 struct ClientRequests {
-  struct Change {
-    MembershipChange change;
-    ProposeDone done;
-  };
-
   explicit ClientRequests(const ReplicaOptions& options)
       : proposals(options.origin,
                   {.count = options.max_pending_proposals, .bytes = options.max_pending_bytes}),
         reads(options.max_pending_reads),
-        calls(options.origin, options.max_pending_reads) {}
+        calls(options.origin, options.max_pending_reads),
+        changes(proposals, 2 * static_cast<std::uint64_t>(options.core.election_ticks)) {}
 
   // Fails expired requests, retries unconfirmed reads and counts slow ReadIndex rounds.
   void Tick(std::uint64_t tick, std::uint64_t election_ticks, std::optional<NodeId> leader,
@@ -101,7 +99,8 @@ struct ClientRequests {
   PendingReads reads;
   PendingCalls calls;
   PendingTransfers transfers;
-  std::vector<Change> changes;  // Arrived since the last turn.
+  PendingChanges changes;
+  CommittedProposals committed{proposals};
 };
 
 }  // namespace cairn::raft

@@ -86,6 +86,7 @@ struct TestMachine final : StateMachine {
   EntryId flushed() const override { return flushed_id; }
   std::uint64_t unflushed_bytes() const override { return unflushed; }
   bool has_compaction_backlog() const override { return lags; }
+  std::uint64_t progress() const override { return steps; }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenSnapshot() override {
     return absl::UnimplementedError("no snapshots here");
   }
@@ -99,6 +100,7 @@ struct TestMachine final : StateMachine {
   EntryId flushed_id;
   std::uint64_t unflushed = 0;
   bool lags = false;
+  std::uint64_t steps = 0;
 };
 
 // A received snapshot that sets `dropped` on destruction.

@@ -10,6 +10,57 @@ namespace {
 using testing::ElementsAre;
 using testing::SizeIs;
 
+void ConfirmHeartbeat(OneReplica& node, NodeId peer) {
+  node.DeliverInTerm(peer, node.term(),
+                     HeartbeatReply{.round = node.Sent<HeartbeatRequest>(peer).back().round});
+}
+
+MembershipChange RemovalOf(NodeId id) {
+  return {.steps = {{.kind = MembershipStep::Kind::kRemove, .id = id}}, .context = "c"};
+}
+
+// A new leader takes kOther for active, although it has never responded.
+TEST(Replica, AChangeOfTheVotersIsRejectedUnlessTheirQuorumRespondsAfterIt) {
+  OneReplica node;
+  node.Lead();
+  node.Read();
+  node.Turn();
+  ConfirmHeartbeat(node, kOther);
+  const ReadRound before = node.Sent<HeartbeatRequest>(kOther).back().round;
+  const Index last = node.last();
+  const auto removal = node.Change(RemovalOf(kPeer));
+  node.Turn();
+  node.DeliverInTerm(kOther, node.term(), HeartbeatReply{.round = before});  // Sent before it died.
+  const auto second = node.Change(RemovalOf(kOther));
+  for (int tick = 0; tick < 25; ++tick) {
+    ConfirmHeartbeat(node, kPeer);
+    node.Tick();
+  }
+  EXPECT_TRUE(absl::IsAborted(removal->status)) << removal->status;
+  EXPECT_TRUE(absl::IsFailedPrecondition(second->status)) << second->status;
+  EXPECT_EQ(node.last(), last);
+}
+
+TEST(Replica, AChangeThatWaitsForItsQuorumEndsWithTheLeadership) {
+  OneReplica node;
+  node.Lead();
+  const auto removal = node.Change(RemovalOf(kOther));
+  node.Turn();
+  node.Follow(Next(node.term()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(removal->status)) << removal->status;
+}
+
+TEST(Replica, AReadInFlightIsConfirmedByTheRoundOfAChange) {
+  OneReplica node;
+  node.Lead();
+  const auto read = node.Read();
+  node.Turn();
+  node.Change(RemovalOf(kOther));
+  node.Turn();
+  ConfirmHeartbeat(node, kPeer);
+  EXPECT_TRUE(read->status.ok()) << read->status;
+}
+
 TEST(Replica, ANewMemberIsConnectedWhenItsEntryIsInTheLogAndARemovedOneDroppedWhenThatIsCommitted) {
   OneReplica node;
   const auto ids = [&] {
@@ -28,9 +79,9 @@ TEST(Replica, ANewMemberIsConnectedWhenItsEntryIsInTheLogAndARemovedOneDroppedWh
   node.Settle();
   EXPECT_TRUE(added->status.ok()) << added->status;
 
-  const auto removed =
-      node.Change({.steps = {{.kind = MembershipStep::Kind::kRemove, .id = kOther}}, .context = "c"});
+  const auto removed = node.Change(RemovalOf(kOther));
   node.Turn();
+  ConfirmHeartbeat(node, kPeer);
   EXPECT_THAT(ids(), ElementsAre(2, 3, 4));
   node.AcknowledgeAll();
   node.Settle();
@@ -50,9 +101,9 @@ TEST(Replica, ACommittedChangeKeepsThePeersOfTheNext) {
   node.replica.OnPeerMessages(
       kOther,
       {RaftMessage{.term = node.term(), .body = AppendReply{.accepted = true, .match = node.last()}}});
-  node.Change({.steps = {{.kind = MembershipStep::Kind::kAddVoter, .id = NodeId{5}}}, .context = "c"});
+  node.Change({.steps = {{.kind = MembershipStep::Kind::kAddLearner, .id = NodeId{5}}}, .context = "c"});
   node.Turn();
-  ASSERT_EQ(node.replica.core().status().config.voters.size(), 4U);
+  ASSERT_EQ(node.replica.core().status().config.learners.size(), 2U);
   std::vector<std::uint64_t> ids;
   for (const PeerPort::Peer& peer : node.peers.peers) ids.push_back(peer.id.value());
   EXPECT_THAT(ids, ElementsAre(2, 3, 4, 5));

@@ -397,5 +397,24 @@ TEST(Replica, AFollowerWithALaggingApplierDropsEntriesButNotHeartbeats) {
   EXPECT_EQ(node.last(), Index{2});
 }
 
+TEST(Replica, AProposalTimesOutBehindAnApplierThatMakesNoProgress) {
+  OneReplica node(OneReplica::SmallOptions(), OneReplica::Fresh({kSelf}));
+  node.Tick(30);
+  node.Settle();
+  const auto proposal = node.Propose("a");
+  node.Turn();
+  node.Persist();
+  ASSERT_FALSE(node.apply.batches.empty());
+  for (int step = 0; step < 5; ++step) {
+    ++node.machine.steps;
+    node.Tick(100);
+  }
+  EXPECT_EQ(proposal->calls, 0) << "a long entry gets its result";
+  node.Tick(30);
+  EXPECT_EQ(proposal->error(), RaftError::kTimeout);
+  node.Apply();
+  EXPECT_EQ(proposal->calls, 1);
+}
+
 }  // namespace
 }  // namespace cairn::raft
