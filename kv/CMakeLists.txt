@@ -69,7 +69,7 @@ cairn_library(cairn_maintenance
           datadir/identity.cc datadir/locked_directory.cc datadir/member_folder.cc datadir/repair_files.cc datadir/seen_peers.cc
           datadir/storage_guard.cc
           membership/force_new_cluster.cc membership/join.cc membership/join_credentials.cc membership/lineage_file.cc
-          membership/lone_founder.cc
+          membership/empty_founder.cc
           membership/member_changes.cc membership/membership_monitor.cc membership/peer_caller.cc membership/plan.cc
           membership/publisher.cc membership/stored_member.cc
           supervisor/controller.cc supervisor/health_policy.cc supervisor/joiner.cc supervisor/leader_duties.cc

@@ -122,7 +122,7 @@ absl::StatusOr<MembershipChange> PlanRemove(const ClusterView& view, NodeId id) 
 absl::StatusOr<MembershipChange> PlanPromote(const ClusterView& view, NodeId id) {
   const MemberInfo* member = view.members.Find(id);
   if (member == nullptr) return errors::MemberNotFound();
-  if (!member->learner) return errors::NotALearner();
+  if (!member->IsListedAsLearner()) return errors::NotALearner();
   if (member->enrolled) return JoinsByItself(id);
   if (!IsInSync(view, id)) return errors::LearnerNotReady();
   return RequireActiveQuorum(view, {.steps = {{.kind = Kind::kAddVoter, .id = id}}, .context = {}});

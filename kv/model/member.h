@@ -26,6 +26,9 @@ struct MemberInfo {
   bool enrolled = false;    // A learner that joined by itself, and that the leader promotes or removes.
   raft::NodeId replaces{};  // The voter whose place an enrolled learner takes; 0: none.
 
+  // Operators count the voters in the member list to know what the cluster tolerates.
+  [[nodiscard]] bool IsListedAsLearner() const { return learner || joining; }
+
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 

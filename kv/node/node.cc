@@ -22,8 +22,8 @@
 #include "kv/datadir/storage_guard.h"
 #include "kv/etcd/format/export_store.h"
 #include "kv/lease/lessor.h"
+#include "kv/membership/empty_founder.h"
 #include "kv/membership/force_new_cluster.h"
-#include "kv/membership/lone_founder.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/stored_member.h"
@@ -137,7 +137,7 @@ class RunningNode final : public Node {
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
   std::optional<StorageGuard> storage_guard_;
   std::optional<MembershipMonitor> membership_;
-  std::optional<LoneFounder> lone_founder_;
+  std::optional<EmptyFounder> empty_founder_;
   Lessor lessor_{{.state = [this] { return database().leases(); },
                   .is_intact = [this] { return !storage_.corruption_state().is_corrupt(); },
                   .wall_clock = RevisionClock::Read,
@@ -178,7 +178,7 @@ absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) 
   CAIRN_RETURN_IF_ERROR(CheckMembership());
   CAIRN_RETURN_IF_ERROR(storage_.directory().MarkComplete());
   need.reset();
-  lone_founder_.emplace(settings_, storage_.identity(), storage_.lineage(), restored);
+  empty_founder_.emplace(settings_, storage_.identity(), storage_.lineage(), restored);
   MakeReplica(std::move(restored));
   CAIRN_RETURN_IF_ERROR(MakeParts());
   MakeTransport();
@@ -200,7 +200,7 @@ absl::Status RunningNode::CheckMembership() {
 }
 
 absl::Status RunningNode::CheckFounding() {
-  const std::string evidence = lone_founder_->evidence();
+  const std::string evidence = empty_founder_->evidence();
   return evidence.empty() ? absl::OkStatus() : MarkIdentityLost(MarkAsCopy(storage_.directory(), evidence));
 }
 
@@ -299,8 +299,10 @@ void RunningNode::MakeTransport() {
     return from == From::kMember ? storage_.seen_peers().Record(member, incarnation)
                                  : storage_.seen_peers().Replace(member, incarnation);
   };
-  hooks.on_hello = [this](const raft::Hello& hello) { lone_founder_->OnHello(hello, *database().members()); };
-  hooks.tag_of = [this](raft::NodeId id) { return lone_founder_->TagOf(id, *database().members()); };
+  hooks.on_hello = [this](const raft::Hello& hello) {
+    empty_founder_->OnHello(hello, *database().members());
+  };
+  hooks.tag_of = [this](raft::NodeId id) { return empty_founder_->TagOf(id, *database().members()); };
   hooks.admits_run = context_->admits_run;
   hooks.was_removed = [this](raft::NodeId member) { return database().members()->WasRemoved(member); };
   hooks.on_removed = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
@@ -387,8 +389,8 @@ absl::Status RunningNode::StartServers() {
        .accept = std::bind_front(&raft::Transport::Accept, transport_.get())});
   if (!peer_server.ok()) return CannotListen(peer_server.status(), "peer port", "listen-peer-urls");
   peer_server_ = *std::move(peer_server);
-  if (lone_founder_->ShouldListen(*database().members()))
-    std::this_thread::sleep_for(LoneFounder::kListenTime);
+  if (empty_founder_->ShouldListen(*database().members()))
+    std::this_thread::sleep_for(EmptyFounder::kListenTime);
   CAIRN_RETURN_IF_ERROR(CheckFounding());
   replica_->Start(*transport_);
   for (const auto& part : parts_) part->Start();

@@ -224,6 +224,32 @@ class MembershipTest(ClusterTest):
                 client.put(b"a", node.name.encode())
         wait_for_equal_hashes(self.cluster.nodes)
 
+    def test_a_new_leader_does_not_count_a_dead_member_for_a_removal(self):
+        *alive, dead = self.start(3)
+        ids = {node: self.ctl.member(node) for node in alive}
+        dead.kill()
+        for _ in range(3):
+            old = self.cluster.leader()
+            new = alive[alive.index(old) - 1]
+            self.ctl.run("move-leader", ids[new], nodes=[old])
+            answer = self.ctl.run("member", "remove", ids[old], nodes=[new])
+            self.assertIn("unhealthy cluster", answer.stderr)
+            with Client(new) as client:
+                client.put(b"a", b"1")
+
+    def test_an_added_voter_is_listed_as_a_learner_until_it_has_a_vote(self):
+        self.start(2)
+        new = self.cluster.new_node("n3")
+        settings = self.ctl.change("add", "n3", f"--peer-urls={new.peer_url}")
+        self.assertIn(" added to cluster ", settings)
+        self.assertTrue(self.ctl.members()[new.peer_url].get("isLearner"))
+        self.assertIn("in sync with leader", self.ctl.run("member", "promote", self.ctl.member(new)).stderr)
+        new.join(self.cluster.founders + f",n3={new.peer_url}")
+        self.ctl.wait_until_it_serves(new)
+        self.cluster.nodes[0].kill()
+        with Client(new) as client:
+            client.put_after_kill(b"a", b"1")
+
     def test_who_joins_lists_no_members_before_it_knows_them(self):
         """Its state begins as that of the founders did, where it is not; and stays so as long as the leader is frozen."""
         first, = self.start(1)

@@ -33,7 +33,7 @@ void Describe(const MemberInfo& info, etcdserverpb::Member& member) {
   member.set_name(info.name);
   for (const std::string& url : info.peer_urls) member.add_peerurls(url);
   for (const std::string& url : info.client_urls) member.add_clienturls(url);
-  member.set_islearner(info.learner);
+  member.set_islearner(info.IsListedAsLearner());
 }
 
 template <class Response>
@@ -81,7 +81,11 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
     if (change.has_replace()) EraseMember(change.replace().old_member(), response);
     if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
       const MemberInfo* const added = members->Find(raft::NodeId{changed.added()});
-      if (added != nullptr) Describe(*added, *response.mutable_member());
+      if (added != nullptr) {
+        Describe(*added, *response.mutable_member());
+        // As requested: etcdctl words its output by this field, and scripts match that output.
+        response.mutable_member()->set_islearner(added->learner);
+      }
     }
     return ResultOf(response, kNoRevision);
   };

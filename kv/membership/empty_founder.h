@@ -15,20 +15,20 @@
 
 namespace cairn::kv {
 
-// Stops a member that has founded a cluster alone, in the place of one that has lost its data.
+// Stops a member that has founded a cluster on an empty disk, beside the one whose data it has lost.
 //
-// A cluster that grew from one member leaves that host with an --initial-cluster that lists nobody else, as
-// kubeadm does. Without its data, such a member has no peer to ask. Only a call from the others shows that
-// the cluster exists. Thread-safe.
-class LoneFounder {
+// Such a member cannot tell that from a first start. Either it had no peer to ask, as on the first host of a
+// cluster that kubeadm has grown, or the peers that responded had lost their disks too. Only a call from a
+// member with the data shows that the cluster exists. Thread-safe.
+class EmptyFounder {
  public:
   // The other members call a missing one within a second of its end, and then twice a second. It is below the
   // time after which clients are told that there is no leader.
   static constexpr std::chrono::milliseconds kListenTime{1100};
 
-  // `lineage` and `log` are those of the start. `settings` must outlive it.
-  LoneFounder(const Settings& settings, const DirectoryOwner& identity, const raft::LineageTracker& lineage,
-              const raft::RestoredState& log);
+  // `log` is that of the start. `settings` and `lineage` must outlive it.
+  EmptyFounder(const Settings& settings, const DirectoryOwner& identity, const raft::LineageTracker& lineage,
+               const raft::RestoredState& log);
 
   // Whether the member should listen for kListenTime before it founds its cluster.
   [[nodiscard]] bool ShouldListen(const Members& members) const;
@@ -40,9 +40,13 @@ class LoneFounder {
 
  private:
   [[nodiscard]] bool IsAlone(const Members& members) const;
+  [[nodiscard]] bool HasJustFounded() const;
   [[nodiscard]] bool IsOfRecoveredCluster(const raft::Hello& hello) const;
+  [[nodiscard]] bool IsOfGrownCluster(const raft::Hello& hello, const Members& members) const;
+  [[nodiscard]] bool IsReturningFounder(const raft::Hello& hello, const Members& members) const;
 
   const Settings& settings_;
+  const raft::LineageTracker& lineage_;
   const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
   const DirectoryOwner identity_;
   const bool is_empty_;
