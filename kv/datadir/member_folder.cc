@@ -18,7 +18,6 @@ namespace cairn::kv {
 namespace {
 
 constexpr char kEtcdDatabase[] = "member/snap/db";
-constexpr std::string_view kPlaceholderStart = "format 1\nplaceholder ";
 constexpr char kRetiredField[] = "\nretired";  // In the conversion record, while `member` has etcd's files.
 constexpr char kPlaceholderNote[] =
     "This is a data directory of cairn, which etcd cannot use. The data is beside 'member', not in it.\n"

@@ -16,6 +16,7 @@ namespace cairn::kv {
 inline constexpr char kEtcdGuardFile[] = "proxy";
 inline constexpr char kConversionRecord[] = "converted-from-etcd";
 inline constexpr char kRetiredEtcdDatabase[] = "member/snap/db.before-cairn";
+inline constexpr std::string_view kPlaceholderStart = "format 1\nplaceholder ";
 
 // DATA-DIR/member, which scripts around etcd take for a member's whole state. cairn keeps no data there,
 // because operators delete it after a swap. Under etcd's names, and after a swap, it holds a placeholder,

@@ -68,6 +68,13 @@ class LostMajorityCase(DoctorCase):
             wait_for_log(node, "will not found a cluster")
             self.assertEqual(Rpc(node.client).Status().raftIndex, 0)
 
+    def assert_stopped_by(self, survivor, *empty):
+        start_listening(survivor)
+        for node in empty:
+            self.assertEqual(node.wait(), 1, node.log_text())
+            self.assertIn("has founded another beside it", node.log_text())
+        self.assertEqual(local_keys(survivor), [b"first"])
+
     def assert_split(self, survivor, others, first_keys, second_keys):
         start_listening(survivor)
         for node in (survivor, *others):
@@ -108,6 +115,30 @@ class CrashTest(LostMajorityCase):
         survivor.data = restored
         start_listening(survivor)
         self.assertEqual(local_keys(survivor), [b"first", b"second"])
+
+    def test_a_survivor_that_has_kept_running_gives_etcds_clients_a_snapshot(self):
+        survivor, *lost = self.start_with_data()
+        for node in lost:
+            node.kill()
+        backup, restored = self.cluster.directory / "backup", self.cluster.directory / "restored"
+        run_program("etcdctl", "--endpoints", survivor.client, "snapshot", "save", backup, timeout=60)
+        wait_for_log(survivor, "may lack acknowledged writes")
+        self.assertIn(b"--consistency s", ctl(survivor.client, "snapshot", "save", f"{backup}.2", code=1))
+        survivor.kill()
+        run_program(CAIRNCTL, "snapshot", "restore", backup, "--data-dir", restored)
+        survivor.data = restored
+        start_listening(survivor)
+        self.assertEqual(local_keys(survivor), [b"first"])
+
+    def test_a_restore_of_a_copied_placeholder_names_the_cause(self):
+        self.cluster = Cluster(cairnd_from_environment(), nodes=1)
+        etcd = self.cluster.directory / "etcd"
+        etcd.symlink_to(os.path.abspath(self.cluster.binary))
+        self.cluster.binary = etcd
+        node, = self.start_with_data(self.cluster)
+        copy = shutil.copy(node.data / "member/snap/db", self.cluster.directory / "copy.db")
+        for command in (["status"], ["restore", "--skip-hash-check", "--data-dir", self.cluster.directory / "restored"]):
+            self.assertIn(b"a placeholder that holds no data", ctl("unix://none", "snapshot", *command, copy, code=1))
 
     def test_an_idle_log_records_the_last_commit(self):
         node, *_ = self.start_with_data()
@@ -155,7 +186,42 @@ class EmptyDisksTest(LostMajorityCase):
         self.cluster.wait_ready()
         self.assertEqual(local_keys(last), [])
 
-    def test_a_split_from_a_restored_cluster_is_reported(self):
+    def test_an_empty_majority_stops_for_good_when_the_survivor_returns(self):
+        survivor, *lost = self.start_with_data()
+        stop(survivor)
+        wipe(*lost)
+        for _ in range(2):  # A restart does not make it an established cluster.
+            start_listening(*lost)
+            self.cluster.wait_ready(lost)
+            stop(*lost)
+        start_listening(*lost)
+        self.assert_stopped_by(survivor, *lost)
+        stop(survivor)
+        self.assertIn("has founded another beside it", lost[0].start_refused()[1])
+
+    def test_a_cluster_that_all_founders_began_anew_stops_only_just_after_that(self):
+        survivor, *lost = nodes = self.start_with_data()
+        stop(*nodes)
+        original = survivor.data
+        survivor.data = self.cluster.directory / "unmounted"
+        for restarted in (False, True):
+            wipe(*lost)
+            shutil.rmtree(self.cluster.directory / "unmounted", ignore_errors=True)
+            survivor.data = self.cluster.directory / "unmounted"
+            start_listening(*nodes)
+            self.cluster.wait_ready()
+            stop(survivor)
+            survivor.data = original
+            if not restarted:
+                self.assert_stopped_by(survivor, *lost)
+                stop(survivor)
+                continue
+            stop(*lost)
+            start_listening(*lost)
+            self.cluster.wait_ready(lost)
+            self.assert_split(survivor, lost, [b"first"], [])
+
+    def test_an_empty_majority_stops_beside_a_restored_member(self):
         survivor, *lost = nodes = self.start_with_data()
         backup = self.cluster.directory / "backup"
         ctl(survivor.client, "snapshot", "save", backup)
@@ -168,6 +234,12 @@ class EmptyDisksTest(LostMajorityCase):
         etcd = self.cluster.directory / "etcd"
         etcd.symlink_to(os.path.abspath(self.cluster.binary))
         self.cluster.binary = etcd
+        self.assert_stopped_by(survivor, *lost)
+        for node in lost:  # The operator keeps the empty cluster.
+            (node.data / "copy").unlink()
+        start_listening(*lost)
+        stop(survivor)
+        self.cluster.wait_ready(lost)
         self.assert_split(survivor, lost, [b"first"], [])
         wait_for_log(survivor, "no peer accepts this member")
         self.assertNotIn("cluster ID mismatch", survivor.log_text(), "start scripts would delete the data")
@@ -198,11 +270,20 @@ class EmptyDisksTest(LostMajorityCase):
         start_listening(lost, late)
         self.cluster.wait_ready([lost, late])
         self.put(lost, "second")
-        self.assert_split(survivor, [lost, late], [b"first"], [b"second"])
+        self.assert_stopped_by(survivor, lost)
+        wait_for(lambda: late.metric("cairn_split_history") == 1, "the split")
+        self.assertEqual(local_keys(late), [b"second"])
 
         # Neither its removal there nor damage makes the survivor give up its data.
-        ctl(lost.client, "member", "remove", f"{Rpc(survivor.client).Status().header.member_id:x}")
-        wait_for(lambda: lost.metric("cairn_split_history") == 0, "the alert to end on the chosen side")
+        removed = f"{Rpc(survivor.client).Status().header.member_id:x}"
+        stop(survivor)
+        (lost.data / "copy").unlink()
+        start_listening(lost)
+        self.cluster.wait_ready([lost, late])
+        ctl(lost.client, "member", "remove", removed)
+        start_listening(survivor)
+        wait_for_log(survivor, "split history")
+        wait_for(lambda: late.metric("cairn_split_history") == 0, "the alert to end on the chosen side")
         stop(survivor)
         max(survivor.data.glob("log/*.log")).unlink()
         seen = len(survivor.log_text())

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cairn/backup.pb.h"
+#include "kv/datadir/member_folder.h"
 #include "raft/base/assert.h"
 #include "raft/base/byte_order.h"
 #include "raft/base/checksum.h"
@@ -69,6 +70,12 @@ absl::StatusOr<std::size_t> BackupHeaderBytes(std::string_view prelude) {
   if (!prelude.starts_with(kMagic)) {
     if (prelude.starts_with(kBoltPage)) {
       return absl::InvalidArgumentError("this is not a cairn backup; it looks like one of etcd");
+    }
+    if (kPlaceholderStart.starts_with(prelude)) {
+      return absl::InvalidArgumentError(
+          "this is a copy of cairn's member/snap/db, a placeholder that holds no data. The data is in the "
+          "rest "
+          "of that data directory: keep it, start cairnd on it, and run 'snapshot save'");
     }
     for (const std::string_view magic : {"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\3757zXZ", "BZh"}) {
       if (prelude.starts_with(magic))

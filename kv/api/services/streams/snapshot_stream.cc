@@ -1,6 +1,7 @@
 #include <absl/functional/any_invocable.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -42,18 +43,29 @@ bool ConfirmState(Backend& backend, std::chrono::milliseconds timeout) {
   return confirmed.WaitFor(timeout).value_or(DeadlinePassed()).ok();
 }
 
+// cairnctl and the C++ client say what they accept. etcd's clients cannot, and their recovery procedures take
+// a snapshot from the survivor of a lost quorum. Like etcd, a member serves them if it was current at some
+// time since its start; one that returns after a long absence has never been.
+bool AcceptsStaleState(const Backend& backend, const ClientMetadata& metadata) {
+  if (metadata.snapshot_consistency) return metadata.snapshot_consistency == "serializable";
+  return !metadata.snapshot_format && backend.start_gate->is_open() && !backend.deps.group.has_leader();
+}
+
 // Brings the member up to date, or returns what its state may lack. A job would replace a newer backup with
 // that state, so only a client that accepts it gets it. Blocks.
-absl::StatusOr<std::string> ConfirmStateOrWarn(Backend& backend, bool accepts_stale) {
+absl::StatusOr<std::string> ConfirmStateOrWarn(Backend& backend, const ClientMetadata& metadata) {
   constexpr std::chrono::milliseconds kBestEffortTimeout{3000};
-  if (ConfirmState(backend, accepts_stale ? kBestEffortTimeout : backend.options.leader_timeout)) return "";
+  if (ConfirmState(backend, std::min(kBestEffortTimeout, backend.options.leader_timeout))) return "";
+  if (!AcceptsStaleState(backend, metadata) && backend.options.leader_timeout > kBestEffortTimeout &&
+      ConfirmState(backend, backend.options.leader_timeout - kBestEffortTimeout))
+    return "";
   if (backend.stopping.load()) return errors::Stopped();
   if (backend.IsUninitialized()) {
     return absl::FailedPreconditionError(
         "this member has not yet received the cluster's data; take the snapshot from another one");
   }
   // Not Unavailable, which etcd's Go client retries on this stream without end.
-  if (!accepts_stale) {
+  if (!AcceptsStaleState(backend, metadata)) {
     return absl::FailedPreconditionError(
         "no quorum confirms that this member is up to date; take the snapshot from another one, or accept "
         "stale data with `cairnctl snapshot save --consistency s`");
@@ -97,7 +109,6 @@ class SnapshotStream final : public StreamDriver, private Completion {
     const absl::StatusOr<bool> cairn_format = WantsCairnFormat(call_.context().metadata);
     if (!cairn_format.ok()) return call_.Finish(cairn_format.status());
     cairn_format_ = *cairn_format;
-    accepts_stale_ = call_.context().metadata.snapshot_consistency == "serializable";
     BeginOrWait();
   }
 
@@ -156,7 +167,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   // On the worker's thread.
   absl::StatusOr<std::unique_ptr<BackupStream>> OpenSource() {
     Backend& backend = call_.backend();
-    CAIRN_ASSIGN_OR_RETURN(std::string warning, ConfirmStateOrWarn(backend, accepts_stale_));
+    CAIRN_ASSIGN_OR_RETURN(std::string warning, ConfirmStateOrWarn(backend, call_.context().metadata));
     return backend.deps.maintenance.open_snapshot(
         cairn_format_ ? SnapshotFormat::kCairn : SnapshotFormat::kEtcd,
         {.program = backend.options.build_version,
@@ -213,7 +224,6 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
   ServerCall& call_;
   bool cairn_format_ = false;
-  bool accepts_stale_ = false;
   bool queued_ = false;                 // A timer is set.
   bool counted_ = false;                // In Backend::backups.
   std::atomic<bool> abandoned_{false};  // The call was cancelled or aborted.
