@@ -154,6 +154,7 @@ absl::Status ExecAfterLoss(const LostStorage& lost) {
   for (char** each = environ; *each != nullptr; ++each) variables.push_back(*each);
   variables.push_back(nullptr);
 
+  FlushLog();
   StopSignal::BlockUntilCreate();
   std::signal(SIGPROF, SIG_IGN);  // The timer of a CPU profile outlives its handler.
   prctl(PR_SET_PDEATHSIG, parent_death_signal);

@@ -145,6 +145,7 @@ void MemberRunner::AbandonStorage() {
         {.data_directory = settings_.data_directory, .cluster = raft::ClusterId{cluster_.load()}});
     LogError("cannot wait for the member's data", {{"reason", std::string(MessageOf(failed))}});
   }
+  FlushLog();
   std::_Exit(kExitFailed);
 }
 

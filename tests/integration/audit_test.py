@@ -3,14 +3,16 @@
 import base64
 import http.client
 import json
+import os
 import pathlib
 import tempfile
 import unittest
 
 import suite
+from client import Client
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import ctl
-from rpc import outcome
+from rpc import Rpc, outcome
 from users import DENIED, FAST, add_user, enable, login, prefix
 
 KEY, VALUE = {"key": b"s/k"}, b"confidential"
@@ -116,6 +118,23 @@ class Audit(unittest.TestCase):
         self.root.Alarm()
         self.root.Compact(revision=revision)
         self.assertEqual([each["method"] for each in self.new_records()], ["/etcdserverpb.KV/Compact"])
+
+    def test_a_log_that_nobody_reads_stops_no_member(self):
+        cluster = self.cluster = Cluster(cairnd_from_environment(), extra=["--audit-prefix=s/"])
+        self.addCleanup(cluster.close)
+        for node in cluster.nodes:
+            os.mkfifo(node.log)
+            self.addCleanup(os.close, os.open(node.log, os.O_RDONLY | os.O_NONBLOCK))
+            node.start()
+            node.log.unlink()  # A failure would wait for the end of the pipe to print it.
+        cluster.wait_ready()
+        for node in cluster.nodes:  # More records than a pipe holds.
+            for call in [Rpc(node.client).start("Range", key=b"s/" + bytes(1000)) for _ in range(100)]:
+                call.result()
+        leader = cluster.leader()
+        leader.kill()  # The others log the lost stream and the election.
+        with Client(cluster.nodes[cluster.nodes.index(leader) - 1]) as client:
+            client.put_after_kill(b"k", b"v")
 
     def test_a_failing_output_is_reported_and_loses_nothing(self):
         self.start("--audit-prefix=*")

@@ -7,7 +7,6 @@
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/basic_file_sink.h>
-#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -15,10 +14,12 @@
 #include <systemd/sd-journal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <mutex>
@@ -26,6 +27,7 @@
 #include <vector>
 
 #include "kv/model/text.h"
+#include "kv/telemetry/log/queued_sink.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
@@ -57,11 +59,15 @@ std::string TextFieldValue(const std::string& value) {
   return fmt::format("\"{}\"", escaped);
 }
 
+std::string FormatLine(std::string_view message, std::initializer_list<LogField> fields) {
+  const bool json = line_format.load(std::memory_order_relaxed) == LogFormat::kJson;
+  return json ? FieldsAsJson(message, fields) : LineAsText(message, fields);
+}
+
 void Log(spdlog::level::level_enum level, std::string_view message, std::initializer_list<LogField> fields) {
   spdlog::logger& logger = *spdlog::default_logger_raw();
   if (!logger.should_log(level)) return;
-  const bool json = line_format.load(std::memory_order_relaxed) == LogFormat::kJson;
-  const std::string line = json ? FieldsAsJson(message, fields) : LineAsText(message, fields);
+  const std::string line = FormatLine(message, fields);
   logger.log(level, spdlog::string_view_t(line.data(), line.size()));
 }
 
@@ -122,9 +128,32 @@ spdlog::sink_ptr OpenSink(const std::string& output, const LogSettings& settings
                                                         settings.rotated_files);
 }
 
-const std::shared_ptr<spdlog::sinks::dist_sink_mt>& AllOutputs() {
-  static const auto outputs = std::make_shared<spdlog::sinks::dist_sink_mt>();
-  return outputs;
+// Never destroyed: its thread may be blocked in a write when the process exits.
+const std::shared_ptr<QueuedSink>& AllOutputs() {
+  constexpr std::size_t kBacklogBytes = 2 << 20;
+  static const auto* const outputs =
+      new std::shared_ptr(std::make_shared<QueuedSink>(kBacklogBytes, [](std::uint64_t lines) {
+        return FormatLine("log lines were dropped, because an output is read too slowly",
+                          {{"lines", std::to_string(lines)}});
+      }));
+  return *outputs;
+}
+
+// The stream's lock keeps the log's own lines out of the middle of these. They go first between two parts, or
+// they would wait for the whole backlog.
+int WriteToStream(std::FILE* stream, std::string_view& lines) {
+  constexpr std::size_t kPartBytes = 32 << 10;
+  int error = 0;
+  while (error == 0 && !lines.empty()) {
+    FlushLog(std::chrono::milliseconds(10));
+    const std::size_t size = std::min(lines.find('\n', kPartBytes), lines.size() - 1) + 1;
+    std::string_view part = lines.substr(0, size);
+    ::flockfile(stream);
+    error = WriteToDescriptor(::fileno(stream), part);
+    ::funlockfile(stream);
+    lines.remove_prefix(size - part.size());
+  }
+  return error;
 }
 
 }  // namespace
@@ -134,11 +163,7 @@ absl::Status WriteLines(const std::string& output, std::string_view& lines) {
   if (GoesToJournal(output)) {
     error = SendToJournal(lines);
   } else if (output == "stdout" || output == "stderr" || output == kJournalOutput) {
-    // The stream's lock keeps the log's own lines out of the middle of these.
-    std::FILE* const stream = output == "stdout" ? stdout : stderr;
-    ::flockfile(stream);
-    error = WriteToDescriptor(::fileno(stream), lines);
-    ::funlockfile(stream);
+    error = WriteToStream(output == "stdout" ? stdout : stderr, lines);
   } else {
     const UniqueFd file(::open(output.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600));
     error = file.valid() ? WriteToDescriptor(file.get(), lines) : errno;
@@ -174,7 +199,7 @@ absl::Status ReopenLog(const LogSettings& settings) {
     sinks.back()->set_formatter(
         std::make_unique<spdlog::pattern_formatter>(pattern, spdlog::pattern_time_type::utc));
   }
-  AllOutputs()->set_sinks(std::move(sinks));
+  AllOutputs()->SetOutputs(std::move(sinks));
   return absl::OkStatus();
 }
 
@@ -182,11 +207,14 @@ absl::Status SetUpLog(const LogSettings& settings) {
   CAIRN_RETURN_IF_ERROR(ReopenLog(settings));
   auto logger = std::make_shared<spdlog::logger>("cairnd", AllOutputs());
   logger->set_level(LevelOf(settings.level));
-  logger->flush_on(spdlog::level::info);
   line_format.store(settings.format, std::memory_order_relaxed);
   spdlog::set_default_logger(std::move(logger));
+  static std::once_flag registered;
+  std::call_once(registered, [] { std::atexit([] { FlushLog(); }); });
   return absl::OkStatus();
 }
+
+void FlushLog(std::chrono::milliseconds timeout) { AllOutputs()->Drain(timeout); }
 
 void LogDebug(std::string_view message, std::initializer_list<LogField> fields) {
   Log(spdlog::level::debug, message, fields);

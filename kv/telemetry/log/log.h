@@ -26,8 +26,11 @@ absl::Status SetUpLog(const LogSettings& settings);
 // Opens the outputs again, after a file was moved away. On an error the old ones stay. Thread-safe.
 absl::Status ReopenLog(const LogSettings& settings);
 
-// Each call writes one line, with unprintable bytes escaped. Thread-safe. A message has no final period, and
-// its values go into fields.
+// Waits for the lines that were logged so far. exit() does that by itself. Thread-safe.
+void FlushLog(std::chrono::milliseconds timeout = std::chrono::seconds(2));
+
+// Each call queues one line, with unprintable bytes escaped, and waits for no output. Thread-safe. A message
+// has no final period, and its values go into fields.
 void LogDebug(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogInfo(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogWarning(std::string_view message, std::initializer_list<LogField> fields = {});

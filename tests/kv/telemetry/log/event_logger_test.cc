@@ -13,6 +13,7 @@ namespace {
 std::string Logged(EventLogger& logger, const raft::GroupStatus& status) {
   ::testing::internal::CaptureStderr();
   logger.LogChanges(status, /*snapshots=*/0);
+  FlushLog(std::chrono::minutes(1));
   return ::testing::internal::GetCapturedStderr();
 }
 

@@ -1,11 +1,14 @@
 #include "kv/telemetry/log/log.h"
 
+#include <absl/synchronization/notification.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <spdlog/sinks/base_sink.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "kv/telemetry/log/queued_sink.h"
 #include "raft/json/json.h"
 
 namespace cairn::kv {
@@ -56,9 +59,41 @@ TEST(LimitedWarning, LogsABurstAndCountsTheRest) {
   testing::internal::CaptureStderr();
   for (int i = 0; i < LimitedWarning::kBurst + 7; ++i) warning.Log("early", now);
   warning.Log("late", now + LimitedWarning::kWindow);
+  FlushLog(std::chrono::minutes(1));
   const std::string log = testing::internal::GetCapturedStderr();
   EXPECT_EQ(std::ranges::count(log, '\n'), LimitedWarning::kBurst + 1);
   EXPECT_THAT(log, testing::EndsWith("failed cause=late suppressed=7\n"));
+}
+
+// Its reader takes nothing until `reads` is set.
+class BlockedOutput final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  absl::Notification began;
+  absl::Notification reads;
+  std::vector<std::string> lines;
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    if (!began.HasBeenNotified()) began.Notify();
+    reads.WaitForNotification();
+    lines.emplace_back(message.payload.begin(), message.payload.end());
+  }
+  void flush_() override {}
+};
+
+TEST(QueuedSink, NoCallerWaitsForTheReaderAndDroppedLinesAreCounted) {
+  const auto output = std::make_shared<BlockedOutput>();
+  const std::string text(10'000, 'x');
+  QueuedSink sink(25'000, [](std::uint64_t lines) { return "lost " + std::to_string(lines); });
+  sink.SetOutputs({output});
+  sink.log({"", spdlog::level::info, "first"});
+  output->began.WaitForNotification();
+  for (int line = 0; line < 10; ++line) sink.log({"", spdlog::level::info, text});
+  sink.SetOutputs({output});
+  sink.Drain(std::chrono::milliseconds(1));
+  output->reads.Notify();
+  sink.Drain(std::chrono::minutes(1));
+  EXPECT_THAT(output->lines, testing::ElementsAre("first", text, text, "lost 8"));
 }
 
 }  // namespace
