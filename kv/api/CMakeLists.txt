@@ -58,7 +58,7 @@ cairn_library(cairn_api
           services/health_service.cc services/history_service.cc services/internal_request.cc services/kv_service.cc
           services/lease_service.cc services/maintenance_service.cc services/member_details.cc services/migration_service.cc
           services/results.cc services/session_service.cc services/space_check.cc
-          services/disk_admission.cc
+          services/disk_admission.cc services/hidden_history.cc
           services/concurrency/election_service.cc services/concurrency/key_watch.cc services/concurrency/lock_service.cc
           services/concurrency/queue_call.cc services/concurrency/queue_cleanup.cc services/concurrency/queue_key.cc
           services/sizes/prefix_quota_precheck.cc services/sizes/prefix_quotas.cc services/sizes/prefix_sizes.cc

@@ -102,8 +102,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyChangeQuota(ApplyContext& context
     return RejectedResult(context, std::move(valid));
   if (change->has_limits()) {
     const PrefixQuota* const before = change->keep_key_limit() ? table.Find(change->prefix()) : nullptr;
-    context.writer.SetQuota(change->prefix(), change->limits().bytes(),
-                            before != nullptr ? before->max_keys.load() : change->limits().keys());
+    CAIRN_RETURN_IF_ERROR(
+        context.writer.SetQuota(change->prefix(), change->limits().bytes(),
+                                before != nullptr ? before->max_keys.load() : change->limits().keys()));
   } else {
     context.writer.RemoveQuota(change->prefix());
   }

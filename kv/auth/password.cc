@@ -26,7 +26,7 @@ namespace {
 constexpr std::size_t kMaxPasswordBytes = 72;
 constexpr std::size_t kSaltLetters = 22;
 constexpr std::size_t kChecksumLetters = 31;
-constexpr std::size_t kMaxMatchedPasswords = 16'384;
+constexpr std::size_t kMaxCheckedPasswords = 16'384;
 
 struct HashParts {
   int cost = 0;
@@ -89,13 +89,14 @@ std::optional<int> CostOfHash(std::string_view hash) {
   return parts ? std::optional(parts->cost) : std::nullopt;
 }
 
-MatchedPasswords::MatchedPasswords() : key_(SHA256_DIGEST_LENGTH, '\0') {
+CheckedPasswords::CheckedPasswords() : key_(SHA256_DIGEST_LENGTH, '\0') {
   const int result = RAND_bytes(reinterpret_cast<unsigned char*>(key_.data()), SHA256_DIGEST_LENGTH);
   CAIRN_ASSERT(result == 1, "the random generator has failed");
 }
 
-std::string MatchedPasswords::DigestOf(std::string_view password, std::string_view hash) const {
-  const std::string text = fmt::format("{}:{}{}", hash.size(), hash, password.substr(0, kMaxPasswordBytes));
+std::string CheckedPasswords::DigestOf(std::string_view password, std::string_view account) const {
+  const std::string text =
+      fmt::format("{}:{}{}", account.size(), account, password.substr(0, kMaxPasswordBytes));
   std::string digest(SHA256_DIGEST_LENGTH, '\0');
   const unsigned char* const result = HMAC(EVP_sha256(), key_.data(), SHA256_DIGEST_LENGTH,
                                            reinterpret_cast<const unsigned char*>(text.data()), text.size(),
@@ -104,15 +105,17 @@ std::string MatchedPasswords::DigestOf(std::string_view password, std::string_vi
   return digest;
 }
 
-bool MatchedPasswords::Contains(const std::string& digest) const {
+std::optional<bool> CheckedPasswords::Find(const std::string& digest) const {
   const absl::MutexLock lock(&mu_);
-  return digests_.contains(digest);
+  if (matches_.contains(digest)) return true;
+  return mismatches_.contains(digest) ? std::optional(false) : std::nullopt;
 }
 
-void MatchedPasswords::Add(std::string digest) {
+void CheckedPasswords::Add(std::string digest, bool matched) {
   const absl::MutexLock lock(&mu_);
-  if (digests_.size() >= kMaxMatchedPasswords) digests_.erase(digests_.begin());
-  digests_.insert(std::move(digest));
+  std::unordered_set<std::string>& digests = matched ? matches_ : mismatches_;
+  if (digests.size() >= kMaxCheckedPasswords) digests.erase(digests.begin());
+  digests.insert(std::move(digest));
 }
 
 constexpr std::size_t kPasswordFileBytes = 4096;

@@ -18,20 +18,25 @@ bool PasswordMatches(std::string_view password, std::string_view hash);
 // Returns the bcrypt cost, or nullopt if etcd could not parse `hash`.
 std::optional<int> CostOfHash(std::string_view hash);
 
-// The passwords that have matched their hashes. Go clients log in again for every stream, so after an auth
-// change or a restart all of them do at once. Holds only digests under a random key. Thread-safe.
-class MatchedPasswords {
+// The results of recent password checks. Go clients log in again for every stream, so after an auth change
+// or a restart all of them do at once. After a new password, those with the old one keep trying, and their
+// hashes would starve the others of that user. Holds only digests under a random key. Thread-safe.
+class CheckedPasswords {
  public:
-  MatchedPasswords();
+  CheckedPasswords();
 
-  [[nodiscard]] std::string DigestOf(std::string_view password, std::string_view hash) const;
-  [[nodiscard]] bool Contains(const std::string& digest) const;
-  void Add(std::string digest);
+  // `account` must change with the user's hash. It must also name the user, or the response time would tell
+  // that two names are both unknown.
+  [[nodiscard]] std::string DigestOf(std::string_view password, std::string_view account) const;
+  [[nodiscard]] std::optional<bool> Find(const std::string& digest) const;  // Whether it has matched.
+  void Add(std::string digest, bool matched);
 
  private:
   std::string key_;
   mutable absl::Mutex mu_;
-  std::unordered_set<std::string> digests_ ABSL_GUARDED_BY(mu_);
+  // Two sets, so that guesses displace no match.
+  std::unordered_set<std::string> matches_ ABSL_GUARDED_BY(mu_);
+  std::unordered_set<std::string> mismatches_ ABSL_GUARDED_BY(mu_);
 };
 
 // A file's text without the byte order mark and the final line ends that editors add.

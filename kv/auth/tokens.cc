@@ -90,12 +90,36 @@ std::string Tokens::SecretDigestOf(std::string_view token) {
 void Tokens::End(const std::string& secret_digest) {
   const absl::MutexLock lock(&mu_);
   if (const auto found = by_digest_.extract(secret_digest)) by_use_.erase(found.mapped());
+  if (const auto watched = logout_flags_.extract(secret_digest)) SetLogoutFlag(watched.mapped());
 }
 
 void Tokens::EndAll() {
   const absl::MutexLock lock(&mu_);
   by_digest_.clear();
   by_use_.clear();
+  for (const auto& [digest, watched] : std::exchange(logout_flags_, {})) SetLogoutFlag(watched);
+}
+
+void Tokens::SetLogoutFlag(const std::weak_ptr<std::atomic<bool>>& watched) {
+  if (const auto flag = watched.lock()) {
+    *flag = true;
+    ++watched_logouts_;
+  }
+}
+
+Tokens::LogoutFlag Tokens::WatchLogout(std::string_view token) {
+  std::string digest = SecretDigestOf(token);
+  if (digest.empty()) return nullptr;
+  const absl::MutexLock lock(&mu_);
+  if (!by_digest_.contains(digest)) return std::make_shared<std::atomic<bool>>(true);  // Ended since Find().
+  if (logout_flags_.size() >= prune_flags_at_) {
+    std::erase_if(logout_flags_, [](const auto& each) { return each.second.expired(); });
+    prune_flags_at_ = 2 * logout_flags_.size() + 64;
+  }
+  std::weak_ptr<std::atomic<bool>>& watched = logout_flags_[std::move(digest)];
+  std::shared_ptr<std::atomic<bool>> flag = watched.lock();
+  if (flag == nullptr) watched = flag = std::make_shared<std::atomic<bool>>(false);
+  return flag;
 }
 
 void Tokens::Insert(Entry entry) {

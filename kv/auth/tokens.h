@@ -3,10 +3,12 @@
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -52,6 +54,12 @@ class Tokens {
   void End(const std::string& secret_digest);
   void EndAll();  // JWTs stay valid.
 
+  // For a stream, which outlives its token's TTL but not a logout. The flag is set once End() or EndAll() has
+  // ended this simple token; it is null for any other token.
+  using LogoutFlag = std::shared_ptr<const std::atomic<bool>>;
+  [[nodiscard]] LogoutFlag WatchLogout(std::string_view token);
+  [[nodiscard]] std::uint64_t watched_logouts() const { return watched_logouts_; }  // Counts the flags set.
+
   std::optional<Principal> Find(std::string_view token, const State& state, Time now);
   // Whether `token` is a simple token whose login this member may still have to apply.
   [[nodiscard]] bool MayBePending(std::string_view token) const;
@@ -69,6 +77,7 @@ class Tokens {
   std::optional<Principal> Lookup(const std::string& digest, std::uint64_t index, const State& state,
                                   Time now) ABSL_LOCKS_EXCLUDED(mu_);
   void Insert(Entry entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SetLogoutFlag(const std::weak_ptr<std::atomic<bool>>& watched);
 
   const std::chrono::seconds ttl_;
   const std::optional<JwtSigner> jwt_;
@@ -77,6 +86,9 @@ class Tokens {
   std::uint64_t newest_index_ ABSL_GUARDED_BY(mu_) = 0;
   std::list<Entry> by_use_ ABSL_GUARDED_BY(mu_);  // Least recently used first.
   std::unordered_map<std::string_view, std::list<Entry>::iterator> by_digest_ ABSL_GUARDED_BY(mu_);
+  std::unordered_map<std::string, std::weak_ptr<std::atomic<bool>>> logout_flags_ ABSL_GUARDED_BY(mu_);
+  std::size_t prune_flags_at_ ABSL_GUARDED_BY(mu_) = 0;  // The size at which unused flags are removed.
+  std::atomic<std::uint64_t> watched_logouts_ = 0;
 };
 
 }  // namespace cairn::kv::auth

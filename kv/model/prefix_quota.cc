@@ -162,6 +162,16 @@ PrefixQuota* PrefixQuotaTable::Overlapping(std::string_view prefix) const {
                                                                         : Covering(prefix);
 }
 
+Revision PrefixQuotaTable::HiddenThrough(const KeyRange& range) const {
+  const PrefixQuota* const first = Covering(range.begin);
+  Revision hidden = first != nullptr ? first->hidden_through.load() : Revision{0};
+  for (const auto& quota : all().subspan(static_cast<std::size_t>(CountUpTo(range.begin)))) {
+    if (!range.Contains(quota->prefix)) break;
+    hidden = std::max(hidden, quota->hidden_through.load());
+  }
+  return hidden;
+}
+
 PrefixQuota& PrefixQuotaTable::Add(std::string prefix) {
   CAIRN_ASSERT(Overlapping(prefix) == nullptr, "a prefix of {} bytes overlaps", prefix.size());
   const std::ptrdiff_t at = CountUpTo(prefix);

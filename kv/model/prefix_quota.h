@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/model/range.h"
 #include "kv/model/revision.h"
 
 // Quotas for key prefixes (docs/internals/space.md). All releases must agree on these constants.
@@ -84,6 +85,10 @@ struct alignas(64) PrefixQuota {
   std::atomic<Revision> counted_at = kNeverCounted;      // The compact revision of the last recount.
   std::atomic<Revision> last_replaced = kFirstRevision;  // No later revision has replaced or deleted a key.
   std::atomic<std::uint64_t> version = 0;                // The log index of its creation or last recount.
+  // The last deletion in a prefix that was empty when it got this quota. The history up to there is an
+  // earlier tenant's. Release 0.8.0 forgets it, so it is no part of the digest, and must not decide what an
+  // entry does.
+  std::atomic<Revision> hidden_through = Revision{0};
 
   // This member's own, since it opened its store.
   std::atomic<std::int64_t> most_keys = 0;  // Before any deletion; `keys` may be higher.
@@ -107,6 +112,8 @@ class PrefixQuotaTable {
   [[nodiscard]] PrefixQuota* Covering(std::string_view key) const;
   [[nodiscard]] PrefixQuota* Find(std::string_view prefix) const;
   [[nodiscard]] PrefixQuota* Overlapping(std::string_view prefix) const;
+  // The highest PrefixQuota::hidden_through among the quotas that overlap `range`.
+  [[nodiscard]] Revision HiddenThrough(const KeyRange& range) const;
 
   PrefixQuota& Add(std::string prefix);  // REQUIRES: !Overlapping(prefix).
   void Remove(std::string_view prefix);  // REQUIRES: Find(prefix).

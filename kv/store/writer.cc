@@ -6,6 +6,7 @@
 
 #include "kv/store/count/key_change_log.h"
 #include "kv/store/observer.h"
+#include "kv/store/range/range_iterator.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/lease_rows.h"
@@ -334,12 +335,21 @@ absl::Status Writer::ChargeQuota(const KeyValueView& kv, bool deletion,
   return absl::OkStatus();
 }
 
-void Writer::SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys) {
+absl::Status Writer::SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys) {
   CAIRN_ASSERT(cluster_version() >= kClusterVersionWithQuotas && !open_, "cluster version {}",
                cluster_version());
-  const PrefixQuota& quota = generation_->quotas().Set(prefix, max_bytes, max_keys, state_, *batch_);
+  Revision hidden_through{0};
+  if (generation_->quotas().table().Find(prefix) == nullptr) {
+    KeyBudget budget = KeyBudget::Unlimited();
+    const RangeIterator keys(view_, KeyRange::FromPrefix(std::string(prefix)), before_request(), budget);
+    CAIRN_RETURN_IF_ERROR(keys.status());
+    if (!keys.Valid()) hidden_through = keys.last_deletion();
+  }
+  const PrefixQuota& quota =
+      generation_->quotas().Set(prefix, max_bytes, max_keys, hidden_through, state_, *batch_);
   if (cluster_version() >= kClusterVersionWithSizes) generation_->quotas().TrackLiveBytes();
   if (StoreObserver* observer = generation_->options().observer) observer->OnQuota(*this, prefix, &quota);
+  return absl::OkStatus();
 }
 
 void Writer::RemoveQuota(std::string_view prefix) {

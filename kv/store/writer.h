@@ -116,7 +116,7 @@ class Writer {
   [[nodiscard]] absl::StatusOr<std::int64_t> VersionBytesOf(std::string_view key,
                                                             const VersionInfo& info) const;
   // REQUIRES: kClusterVersionWithQuotas, and no other quota overlaps.
-  void SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
+  absl::Status SetQuota(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys);
   void RemoveQuota(std::string_view prefix);  // REQUIRES: it exists.
   void CorrectQuota(const PrefixQuotaCorrection& correction) {
     generation_->quotas().Correct(correction, state_);

@@ -145,7 +145,8 @@ void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
 void Stream::Register(std::unique_ptr<WatcherState> owned, const KeyRange& range, Revision readable,
                       Revision start) {
   WatcherState& watcher = *owned;
-  const Revision compacted = hub_.reader.compacted_revision();
+  Revision compacted = hub_.reader.compacted_revision();
+  if (hidden_through_ && start.value() != 0) compacted = std::max(compacted, Next(hidden_through_(range)));
   const bool is_compacted = start.value() != 0 && start < compacted;
   Revision now;
   {

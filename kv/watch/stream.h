@@ -39,6 +39,9 @@ class Stream final : public WatchStream {
   void SetAuthorizer(Authorizer authorizer) override { authorizer_ = std::move(authorizer); }
   void QueueResumePoints() override;
   void Reauthorize() override;
+  void SetHiddenHistory(HiddenHistory hidden_through) override {
+    hidden_through_ = std::move(hidden_through);
+  }
   void SetCatchUpGate(CatchUpGate gate) override { may_catch_up_ = std::move(gate); }
 
   // Hub: a waiting watcher of this stream has something to send at `revision`.
@@ -85,6 +88,7 @@ class Stream final : public WatchStream {
   const std::shared_ptr<WakeGate> gate_;
   Holder holder_;
   Authorizer authorizer_;
+  HiddenHistory hidden_through_;
   CatchUpGate may_catch_up_;
 
   std::deque<EncodedMessage> notices_;  // In request order.

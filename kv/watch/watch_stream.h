@@ -16,6 +16,7 @@
 #include "kv/limits/shared_limit.h"
 #include "kv/model/message_writer.h"
 #include "kv/model/range.h"
+#include "kv/model/revision.h"
 #include "proto/etcd/rpc_fwd.h"
 
 namespace cairn::kv {
@@ -58,6 +59,11 @@ class WatchStream {
   virtual void SetAuthorizer(Authorizer authorizer) = 0;
   // Authorizes every watch again, including idle ones. Call Take() afterwards.
   virtual void Reauthorize() = 0;
+
+  // Returns the last revision whose events in a range the client must not see, or 0. A watch that starts
+  // there or earlier is cancelled as compacted.
+  using HiddenHistory = std::function<Revision(const KeyRange&)>;
+  virtual void SetHiddenHistory(HiddenHistory hidden_through) = 0;
 
   // Asked before each step for a watch that is behind, under the hub's lock. If it returns false, Take()
   // returns nullopt, and the caller must repeat it later without waiting for `wake`.

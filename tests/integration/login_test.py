@@ -16,6 +16,7 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import CAIRNCTL
+from footprint import cpu_seconds
 from peer_proxy import PeerProxies
 from pki import Authority, TlsCluster, client_files
 from programs import run_program
@@ -247,6 +248,38 @@ class Login(unittest.TestCase):
         for member in self.cluster.nodes:
             Rpc(member.client, other.metadata).Range(key=b"k")  # It has applied the logout.
             self.assertEqual(outcome(Rpc(member.client, ended.metadata).Range, key=b"k"), BAD_TOKEN)
+
+    def test_a_logout_ends_the_streams_of_its_token(self):
+        node = self.start()
+        ended, other = enable(node), login(node, "root")
+        lease, session = other.LeaseGrant(TTL=600).ID, other.Open().id
+        watch, quiet, kept = (rpc.stream("Watch").send(create_request={"key": key})
+                              for rpc, key in ((ended, b"k"), (ended, b"quiet"), (other, b"k")))
+        renewals = ended.stream("LeaseKeepAlive").send(ID=lease)
+        pipeline = ended.stream("Pipeline").send(session=session, first=1, commands=[{"request_put": {"key": b"p"}}])
+        for stream in (watch, quiet, kept, renewals, pipeline):
+            self.addCleanup(stream.close)
+            stream.read()
+        ended.Logout()
+        other.Put(key=b"k")
+        self.assertEqual(len(kept.read().events), 1)
+        for stream in (watch, quiet):
+            self.assertIn("log in and watch again", outcome(stream.read))
+        self.assertEqual(outcome(renewals.send(ID=lease).read), BAD_TOKEN)
+        self.assertEqual(outcome(pipeline.send(first=2, commands=[{"request_put": {"key": b"late"}}]).read), BAD_TOKEN)
+        self.assertEqual(other.Range(key=b"late").count, 0)
+
+    def test_a_repeated_wrong_password_needs_no_new_hash(self):
+        node = self.start("--bcrypt-cost=11")
+        root = enable(node)
+        for name in ("root", "nobody"):
+            def cost_of(passwords, name=name):
+                before = cpu_seconds(node)
+                for each in passwords:
+                    self.assertEqual(outcome(root.Authenticate, name=name, password=each), BAD_LOGIN)
+                return cpu_seconds(node) - before
+            guesses = cost_of(["a", "b", "c", "old"])
+            self.assertLess(cost_of(["old"] * 12), guesses, name)
 
     def test_a_member_that_skips_a_logout_with_a_snapshot_rejects_the_token(self):
         cluster = self.cluster = Cluster(cairnd_from_environment(), extra=[*FAST, *SHORT_LOG])

@@ -1,5 +1,6 @@
 """Quotas for prefixes, and what else keeps the tenants of one cluster apart."""
 
+import contextlib
 import json
 import os
 import random
@@ -18,7 +19,7 @@ from force_test import add_member
 from pki import TlsCluster
 from rpc import Rpc, outcome
 from self_managed import run
-from users import FAST, add_user, enable, login, password
+from users import FAST, add_user, enable, login, password, prefix
 from wrong_clock import shifted_clock
 
 NO_SPACE = "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded"
@@ -170,6 +171,39 @@ class TenantsTest(ArchiveCase):
             call = lagging.start("Put", **put)
             follower.signal(signal.SIGCONT)
             self.assertEqual(outcome(call.result), "OK")
+
+    def test_a_new_tenant_reads_no_history_of_a_reused_prefix(self):
+        node, = self.shared(1).nodes
+        root, old = login(node, "root"), login(node, "a")
+        other = login(node, "b").Put(key=b"b/k").header.revision
+        written = old.Put(key=b"a/secret/k", value=b"old").header.revision
+        deleted = old.DeleteRange(key=b"a/secret/k").header.revision
+        self.assertEqual(old.Range(key=b"a/secret/k", revision=written).count, 1, "a tenant reads its own history")
+        root.RemoveQuota(prefix=b"a/")
+        root.SetQuota(prefix=b"a/", limit_bytes=1 << 20)
+        own = login(node, "a").Put(key=b"a/new").header.revision
+        for _ in range(2):
+            new, read = login(node, "a"), {**prefix("a"), "revision": written}
+            nested = [{"request_put": {"key": b"a/k"}}, {"request_txn": {"success": [{"request_range": read}]}}]
+            for call, fields in ((new.Range, read), (new.RangeStream, read), (new.Txn, {"success": [{"request_range": read}]}),
+                                 (new.Txn, {"success": nested}), (new.Changes, {**prefix("a"), "first_revision": deleted}),
+                                 (new.Pipeline, {"session": new.Open().id, "first": 1,
+                                                 "commands": [{"request_txn": {"success": nested}}]})):
+                self.assertIn("has been compacted", outcome(call, **fields), fields)
+            self.assertEqual([each.kv.key for each in new.Changes(**prefix("a")).changes], [b"a/new"])
+            self.assertNotIn("secret", str(new.PrefixSizes(**{"prefix": b"a/", "from": {"revision": 1, "last_revision": own}})))
+            for start, expected in ((deleted, (own, 0)), (own, (0, 1))):
+                with contextlib.closing(new.stream("Watch")) as watch:
+                    watch.send(create_request={**prefix("a"), "start_revision": start, "prev_kv": True}).read()
+                    response = watch.read()
+                    self.assertEqual((response.compact_revision, len(response.events)), expected)
+            self.assertEqual(new.Range(**prefix("a"), revision=own).count, 1)
+            self.assertEqual(login(node, "b").Range(key=b"b/k", revision=other).count, 1)
+            self.assertEqual(login(node, "root").Range(**read).count, 1)
+            node.signal(signal.SIGTERM)
+            node.wait()
+            node.start()
+            node.cluster.wait_ready()
 
     def test_denied_writes_reserve_no_space(self):
         (node,) = self.shared(1, f"--quota-backend-bytes={1 << 20}").nodes

@@ -20,6 +20,7 @@ absl::Status CheckAgainstState(const auth::State& state, const CallerIdentity& c
                                const Requirement& requirement) {
   if (!state.enabled || level == AccessLevel::kNothing || caller.exempt) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(caller.error);
+  if (caller.HasLoggedOut()) return auth::InvalidToken();
   CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(state, caller.principal));
   if (level == AccessLevel::kUnlisted) return auth::PermissionDenied();
   if (level == AccessLevel::kUser || rights.unrestricted()) return absl::OkStatus();
@@ -60,7 +61,12 @@ CallerIdentity AccessControl::OwnerOf(std::string_view token) const {
 }
 
 CallerIdentity AccessControl::Identify(const CallContext& context) const {
-  if (!context.metadata.token.empty()) return OwnerOf(context.metadata.token);
+  if (const std::string_view token = context.metadata.token; !token.empty()) {
+    CallerIdentity caller = OwnerOf(token);
+    if (caller.error.ok() && Methods()[context.method].is_served_as_stream())
+      caller.logged_out = deps_.tokens->WatchLogout(token);
+    return caller;
+  }
   const std::optional<std::string>& name = context.connection->certificate;
   if (!deps_.identify_by_certificate || !name || context.connection->is_gateway) return {};
   if (name->empty()) return {.error = auth::PermissionDenied()};

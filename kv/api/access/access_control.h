@@ -40,7 +40,10 @@ struct CallerIdentity {
   absl::Status error = absl::OkStatus();  // Set for bad credentials; ignored with auth disabled.
   // Set for an Authenticate call by a client that sends tokens only if its first login succeeded.
   bool needs_first_token = false;
-  bool exempt = false;  // A flag opens this call to anyone, so every check passes.
+  bool exempt = false;                            // A flag opens this call to anyone, so every check passes.
+  auth::Tokens::LogoutFlag logged_out = nullptr;  // Only for a stream with a simple token.
+
+  [[nodiscard]] bool HasLoggedOut() const { return logged_out != nullptr && *logged_out; }
 };
 
 // The permission that a request needs beyond its row of the access table. Not evaluated for root.
@@ -87,6 +90,10 @@ class AccessControl {
   // Counts a denial and writes an audit record if due. Both fill in what their other arguments tell.
   void Record(const AccessRule& rule, const CallerIdentity& caller, AuditRecord record);
   void Record(const CallContext& context, const CallerIdentity& caller, AuditRecord record);
+  // Changes when a logout has ended the token of an open stream.
+  [[nodiscard]] std::uint64_t logouts() const {
+    return deps_.tokens != nullptr ? deps_.tokens->watched_logouts() : 0;
+  }
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
   // The denials of LeaseKeepAlive for a missing or expired token.
   [[nodiscard]] std::uint64_t unauthenticated_renewals() const { return unauthenticated_renewals_; }

@@ -119,8 +119,8 @@ struct Backend {
   raft::DurationHistogram defragmentations;
   // Uses a quarter of the processors.
   auth::PasswordQueue password_queue{(options.readers + 1) / 2, deps.auth.bcrypt_cost};
-  const std::shared_ptr<auth::MatchedPasswords> matched_passwords =
-      std::make_shared<auth::MatchedPasswords>();
+  const std::shared_ptr<auth::CheckedPasswords> checked_passwords =
+      std::make_shared<auth::CheckedPasswords>();
   // For signing tokens, and asking the members before the first auth change. Calls in flight bound it.
   BlockingPool auth_worker{std::numeric_limits<std::size_t>::max(), (options.readers + 1) / 2};
   BlockingPool members_worker{16};  // Serializes membership changes.

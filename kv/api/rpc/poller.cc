@@ -156,7 +156,9 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
 
 void Poller::ReauthorizeStreams() {
   const std::shared_ptr<const auth::State> before = std::exchange(auth_state_, backend_.access.state());
-  if (before != auth_state_ && auth_state_->enabled) NotifyStreams(&StreamObserver::OnAuthChanged);
+  const std::uint64_t logouts = std::exchange(logouts_, backend_.access.logouts());
+  if ((before != auth_state_ || logouts != logouts_) && auth_state_->enabled)
+    NotifyStreams(&StreamObserver::OnAuthChanged);
 }
 
 void Poller::NotifyStreams(void (StreamObserver::*event)()) {

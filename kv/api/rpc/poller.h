@@ -184,7 +184,8 @@ class Poller final : public CallReceiver {
   std::chrono::steady_clock::time_point next_leader_check_{};
   std::chrono::steady_clock::time_point next_stream_load_{};
   std::chrono::steady_clock::time_point next_goaway_{};
-  std::shared_ptr<const auth::State> auth_state_;  // The state that streams were last checked against.
+  std::shared_ptr<const auth::State> auth_state_;  // The state that streams were last checked against,
+  std::uint64_t logouts_ = 0;                      // and AccessControl::logouts() at that time.
   Http2Server http2_;
   Thread thread_;
 };

@@ -28,7 +28,7 @@ class StreamDriver {
   virtual void OnWritten() {}     // The next Write() may start.
   // The client has cancelled or disconnected. The driver is destroyed once TryDetach() succeeds.
   virtual void OnCancelled() {}
-  virtual void OnAuthChanged() {}  // Users or roles have changed.
+  virtual void OnAuthChanged() {}  // Users or roles have changed, or a token has ended.
   virtual void OnLoadDue() {}      // ServerCall::load() is about to be flushed.
   // Whether the driver adds its requests and bytes to ServerCall::load(), because they differ in their keys.
   [[nodiscard]] virtual bool counts_own_load() const { return false; }

@@ -159,21 +159,23 @@ auth::PasswordQueue::Job PasswordCheck(Backend& backend, const AuthenticateReque
                                        const std::string& hash) {
   const std::optional<int> cost_of_hash = auth::CostOfHash(hash);
   const int cost = cost_of_hash.value_or(backend.deps.auth.bcrypt_cost);
-  // The cache is read in the account's turn, so that every wrong guess still costs a hash.
+  // With the hash: a new password must not wait for an abandoned check of the old one.
+  std::string account = hash + " " + request.name();
+  // The cache is read in the account's turn, so that a guess waits for the hashes of the guesses before it.
   auto check = [password = request.password(), hash, cost, can_match = cost_of_hash.has_value(),
-                digest = backend.matched_passwords->DigestOf(request.password(), hash),
-                matched = backend.matched_passwords]() -> absl::StatusOr<std::string> {
-    if (!can_match) {
-      auth::HashPassword("", cost).IgnoreError();  // The response time must not tell which users exist.
-      return auth::LoginFailed();
+                digest = backend.checked_passwords->DigestOf(request.password(), account),
+                checked = backend.checked_passwords]() -> absl::StatusOr<std::string> {
+    std::optional<bool> matches = checked->Find(digest);
+    if (!matches.has_value()) {
+      // The response time must not tell which users exist.
+      if (!can_match) auth::HashPassword("", cost).IgnoreError();
+      matches = can_match && auth::PasswordMatches(password, hash);
+      checked->Add(digest, *matches);
     }
-    if (matched->Contains(digest)) return "";
-    if (!auth::PasswordMatches(password, hash)) return auth::LoginFailed();
-    matched->Add(digest);
+    if (!*matches) return auth::LoginFailed();
     return "";
   };
-  // With the hash: a new password must not wait for an abandoned check of the old one.
-  return {.account = hash + " " + request.name(), .cost = cost, .run = std::move(check)};
+  return {.account = std::move(account), .cost = cost, .run = std::move(check)};
 }
 
 // A JWT is valid by its signature; a simple token becomes valid when its digest is replicated.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cairn/history.pb.h"
+#include "kv/api/services/hidden_history.h"
 #include "kv/api/services/results.h"
 #include "kv/model/errors.h"
 #include "kv/store/stamps/resolve_time.h"
@@ -89,12 +90,13 @@ absl::StatusOr<RevisionId> FillChangesPage(const HistoryChunk& chunk, StampLooku
   return chunk.next;
 }
 
-absl::StatusOr<KvResult> ReadChangesPage(Reader& reader, const ChangesRequest& request) {
+absl::StatusOr<KvResult> ReadChangesPage(Reader& reader, const ChangesRequest& request, Revision hidden) {
   const Revision current = reader.current_revision();
   const Revision last = request.last_revision() > 0 ? Revision{request.last_revision()} : current;
   if (last > current) return errors::FutureRevision();
   RevisionId from{.main = Revision{request.first_revision()}, .sub = request.first_change()};
-  if (request.first_revision() <= 0) from = {.main = std::max(reader.compacted_revision(), kFirstRevision)};
+  if (request.first_revision() <= 0) from = {.main = std::max(reader.compacted_revision(), Next(hidden))};
+  if (from.main <= hidden) return errors::Compacted();
   ChangesResponse page;
   if (from.main > last) return ResultOf(page, current);
   const KeyRange range = KeyRange::FromRequest(request.key(), request.range_end());
@@ -129,7 +131,11 @@ Task ServeChanges(UnaryCall& call) {
   CAIRN_CO_RETURN_IF_ERROR(call.Authorize([request](const auth::Rights& rights) {
     return rights.Allows(auth::Access::kRead, request->key(), request->range_end());
   }));
-  const auto read = [request](Backend& backend) { return ReadChangesPage(backend.deps.reader, *request); };
+  const Revision hidden = HiddenThrough(call.backend(), call.caller(),
+                                        KeyRange::FromRequest(request->key(), request->range_end()));
+  const auto read = [request, hidden](Backend& backend) {
+    return ReadChangesPage(backend.deps.reader, *request, hidden);
+  };
   co_return co_await RespondFromWorker(call, call.backend().range_worker, read);
 }
 

@@ -14,6 +14,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/api/services/hidden_history.h"
 #include "kv/api/services/results.h"
 #include "kv/api/services/sizes/prefix_quota_precheck.h"
 #include "kv/api/services/space_check.h"
@@ -132,6 +133,7 @@ Task ReadRange(UnaryCall& call, const RangeRequest& request) {
   CAIRN_RETURN_IF_ERROR(
       call.Authorize([&request](const auth::Rights& rights) { return rights.Allows(request); }));
   Backend& backend = call.backend();
+  CAIRN_RETURN_IF_ERROR(CheckVisible(backend, call.caller(), request));
   // Reading one key is fast whatever the size of its value.
   const bool one_key = request.range_end().empty();
   ReadLimits limits = kPollerReadLimits;
@@ -151,6 +153,7 @@ Task ReadTxn(UnaryCall& call, const TxnRequest& request) {
   };
   CAIRN_RETURN_IF_ERROR(call.Authorize(readable));
   Backend& backend = call.backend();
+  CAIRN_RETURN_IF_ERROR(CheckVisible(backend, call.caller(), request));
   const absl::StatusOr<EncodedResponse> response =
       backend.deps.reader.ReadOnlyTxn(request, kPollerReadLimits);
   if (ExceedsReadLimits(response.status())) return ReadOnWorker(call, request, backend.range_worker);
@@ -226,6 +229,7 @@ Task ServeTxn(UnaryCall& call) {
     CAIRN_CO_RETURN_IF_ERROR(co_await turn);
     co_return co_await ReadTxn(call, *request);
   }
+  CAIRN_CO_RETURN_IF_ERROR(CheckVisible(call.backend(), call.caller(), *request));
   if (ShouldPrecheck(call, CostOf(*request)))
     CAIRN_CO_RETURN_IF_ERROR(co_await PrecheckPrefixQuotas(call, *request));
   CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));

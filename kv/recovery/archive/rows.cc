@@ -43,8 +43,7 @@ bool InstallQuota(const std::string& row, const std::string& value, Writer& writ
     return false;
   const PrefixQuota& quota = *decoded.all().front();
   if (writer.quotas().table().Overlapping(quota.prefix) != nullptr) return false;
-  writer.SetQuota(quota.prefix, quota.max_bytes, quota.max_keys);
-  return true;
+  return writer.SetQuota(quota.prefix, quota.max_bytes, quota.max_keys).ok();
 }
 
 bool InstallRow(const std::string& row, const std::string& value, Writer& writer, auth::State& auth) {

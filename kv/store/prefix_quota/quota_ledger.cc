@@ -85,14 +85,15 @@ void PrefixQuotaLedger::EndEntry() {
 }
 
 const PrefixQuota& PrefixQuotaLedger::Set(std::string_view prefix, std::int64_t max_bytes,
-                                          std::int64_t max_keys, const schema::StateRow& state,
-                                          WriteBatch& batch) {
+                                          std::int64_t max_keys, Revision hidden_through,
+                                          const schema::StateRow& state, WriteBatch& batch) {
   PrefixQuotaTable table = *table_;
   PrefixQuota* quota = table.Find(prefix);
   if (quota == nullptr) {
     quota = &table.Add(std::string(prefix));
     quota->version = Next(state.applied.index).value();
     quota->last_replaced = state.revision;
+    quota->hidden_through = hidden_through;
   } else {
     hash_ -= HashOfQuota(*quota);
   }

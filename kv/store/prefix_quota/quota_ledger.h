@@ -39,7 +39,7 @@ class PrefixQuotaLedger {
 
   // These four methods REQUIRE an entry that changes no key. `state` is the one before it.
   const PrefixQuota& Set(std::string_view prefix, std::int64_t max_bytes, std::int64_t max_keys,
-                         const schema::StateRow& state, WriteBatch& batch);
+                         Revision hidden_through, const schema::StateRow& state, WriteBatch& batch);
   void TrackLiveBytes();  // Of the quotas that do not yet. They then need a count.
   void Remove(std::string_view prefix, WriteBatch& batch);
   void Correct(const PrefixQuotaCorrection& correction, const schema::StateRow& state);

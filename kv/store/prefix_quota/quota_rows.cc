@@ -50,6 +50,7 @@ std::string EncodeQuotaUsage(const PrefixQuotaTable& table, Revision revision) {
     usage.set_counted_at(quota->counted_at.load().value());
     usage.set_last_replaced(quota->last_replaced.load().value());
     usage.set_version(quota->version);
+    usage.set_hidden_through(quota->hidden_through.load().value());
     usage.set_live_bytes(quota->live_bytes);
     usage.set_live(static_cast<std::uint32_t>(quota->live.load()));
   }
@@ -87,6 +88,7 @@ absl::StatusOr<PrefixQuotaTable> ReadQuotas(OrderedKv& kv, const KvSnapshot* sna
     quota->counted_at = Revision{usage.counted_at()};
     quota->last_replaced = Revision{usage.last_replaced()};
     quota->version = usage.version();
+    quota->hidden_through = Revision{usage.hidden_through()};
     if (usage.live() > static_cast<std::uint32_t>(PrefixQuota::Live::kCounted))
       return absl::DataLossError("store: the usage row has an unknown state");
     quota->live_bytes = usage.live_bytes();

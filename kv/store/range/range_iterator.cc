@@ -1,5 +1,6 @@
 #include "kv/store/range/range_iterator.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -200,6 +201,7 @@ void RangeIterator::FindLive() {
       if (source->Valid() && source->key() == key_) source->NextKey();
     }
     if (!info_.deletion) return;
+    last_deletion_ = std::max(last_deletion_, info_.id.main);
   }
 }
 

@@ -31,6 +31,8 @@ class RangeIterator {
   [[nodiscard]] std::string_view key() const { return key_; }  // Valid until the next move.
   [[nodiscard]] const VersionInfo& info() const { return info_; }
   [[nodiscard]] const absl::Status& status() const { return status_; }
+  // The newest of the deletions that it has skipped; 0 if there was none.
+  [[nodiscard]] Revision last_deletion() const { return last_deletion_; }
   void Next() { FindLive(); }
   // Continues after the budget was refilled. REQUIRES: status() is errors::WouldBlock().
   void Resume();
@@ -48,6 +50,7 @@ class RangeIterator {
   std::vector<std::unique_ptr<Source>> sources_;    // Newest first, so the first wins a tie.
   std::string key_;
   VersionInfo info_;
+  Revision last_deletion_{0};
   bool valid_ = false;
   absl::Status status_;
 };

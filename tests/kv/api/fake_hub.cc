@@ -62,6 +62,7 @@ class FakeHub::Stream final : public WatchStream {
   [[nodiscard]] std::vector<Lag> Lags() const override { return {}; }
   void SetAuthorizer(Authorizer /*authorizer*/) override {}
   void Reauthorize() override {}
+  void SetHiddenHistory(HiddenHistory /*hidden_through*/) override {}
   void SetCatchUpGate(CatchUpGate /*gate*/) override {}
 
   [[nodiscard]] std::size_t responses_waiting() const override {

@@ -26,13 +26,22 @@ TEST(AuthPassword, NothingMatchesWhatGoCannotRead) {
   }
 }
 
-TEST(AuthPassword, AMatchIsRememberedForOneHashAndPassword) {
-  MatchedPasswords matched;
-  matched.Add(matched.DigestOf("bc", "a"));
-  EXPECT_TRUE(matched.Contains(matched.DigestOf("bc", "a")));
-  EXPECT_FALSE(matched.Contains(matched.DigestOf("c", "ab")));
-  EXPECT_FALSE(matched.Contains(matched.DigestOf("bc", "b")));
-  EXPECT_FALSE(matched.Contains(matched.DigestOf("b", "a")));
+TEST(AuthPassword, AResultIsRememberedForOneAccountAndPassword) {
+  CheckedPasswords checked;
+  checked.Add(checked.DigestOf("bc", "a"), true);
+  checked.Add(checked.DigestOf("old", "a"), false);
+  EXPECT_EQ(checked.Find(checked.DigestOf("bc", "a")), true);
+  EXPECT_EQ(checked.Find(checked.DigestOf("old", "a")), false);
+  EXPECT_EQ(checked.Find(checked.DigestOf("c", "ab")), std::nullopt);
+  EXPECT_EQ(checked.Find(checked.DigestOf("bc", "b")), std::nullopt);
+  EXPECT_EQ(checked.Find(checked.DigestOf("b", "a")), std::nullopt);
+}
+
+TEST(AuthPassword, GuessesDisplaceNoMatch) {
+  CheckedPasswords checked;
+  checked.Add("right", true);
+  for (int guess = 0; guess < 50'000; ++guess) checked.Add(std::to_string(guess), false);
+  EXPECT_EQ(checked.Find("right"), true);
 }
 
 }  // namespace

@@ -37,5 +37,23 @@ TEST(AuthTokens, TheLeastRecentlyUsedIsDroppedAtTheLimit) {
   EXPECT_FALSE(tokens.Find(idle + ".2", {}, AtSecond(0)));
 }
 
+TEST(AuthTokens, AStreamOutlivesTheTtlOfItsTokenButNotALogout) {
+  Tokens tokens(std::chrono::seconds(10), std::nullopt);
+  const std::string secret(16, 's');
+  const std::string other(16, 'o');
+  tokens.AddLogin(1, Tokens::DigestOf(secret), {}, AtSecond(0));
+  const Tokens::LogoutFlag ended = tokens.WatchLogout(secret + ".1");
+  tokens.AddLogin(2, Tokens::DigestOf(other), {}, AtSecond(60));  // Drops the expired token.
+  const Tokens::LogoutFlag other_ended = tokens.WatchLogout(other + ".2");
+  EXPECT_FALSE(*ended);
+  tokens.End(Tokens::DigestOf(secret));
+  EXPECT_TRUE(*ended);
+  EXPECT_TRUE(*tokens.WatchLogout(secret + ".1")) << "the logout came between the check and this call";
+  EXPECT_FALSE(*other_ended);
+  tokens.EndAll();
+  EXPECT_TRUE(*other_ended);
+  EXPECT_EQ(tokens.watched_logouts(), 2U);
+}
+
 }  // namespace
 }  // namespace cairn::kv::auth

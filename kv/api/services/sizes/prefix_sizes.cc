@@ -5,6 +5,7 @@
 #include <unordered_map>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/services/hidden_history.h"
 #include "kv/api/services/results.h"
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
@@ -173,7 +174,13 @@ Task ServePrefixSizes(UnaryCall& call) {
     return rights.Allows(auth::Access::kRead, KeyRange::FromPrefix(request->prefix()));
   }));
   const auto read = [request, &call](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(auto page, ReadPrefixSizes(backend.deps.reader, *request, call.cancelled()));
+    PrefixSizesRequest visible = *request;
+    const Revision hidden = HiddenThrough(backend, call.caller(), KeyRange::FromPrefix(request->prefix()));
+    if (const Revision from{visible.from().revision()}; from > Revision{0} && from <= hidden) {
+      visible.mutable_from()->set_revision(Next(hidden).value());
+      visible.mutable_from()->clear_change();
+    }
+    CAIRN_ASSIGN_OR_RETURN(auto page, ReadPrefixSizes(backend.deps.reader, visible, call.cancelled()));
     if (!page.has_next()) *page.mutable_store() = DescribeStoreSpace(backend);
     return ResultOf(page, backend.deps.reader.current_revision());
   };

@@ -13,6 +13,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/services/hidden_history.h"
 #include "kv/api/services/streams/streams.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
@@ -105,6 +106,8 @@ class RangeStream final : public StreamDriver, private Completion {
     const absl::Status permitted =
         call_.Require([this](const auth::Rights& rights) { return rights.Allows(*request_); });
     if (!permitted.ok()) return call_.Finish(permitted);
+    if (const absl::Status visible = CheckVisible(call_.backend(), call_.caller(), *request_); !visible.ok())
+      return call_.Finish(visible);
     if (!std::exchange(counted_, true)) call_.backend().CountForQuota(request_->key(), permitted);
     waiting_ = true;
     const auto read = [this] {

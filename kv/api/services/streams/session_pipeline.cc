@@ -20,6 +20,7 @@
 #include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/call_telemetry.h"
 #include "kv/api/services/disk_admission.h"
+#include "kv/api/services/hidden_history.h"
 #include "kv/api/services/space_check.h"
 #include "kv/api/services/streams/streams.h"
 #include "kv/apply/session.h"
@@ -242,6 +243,10 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
  private:
   absl::Status Propose(const SessionSequence& position, const RequestOp& op, trace::Time began, bool traced) {
     Backend& backend = call_.backend();
+    // The applier checks the user's permissions, but knows no tokens.
+    if (call_.caller().HasLoggedOut())
+      CAIRN_RETURN_IF_ERROR(backend.access.Check(call_.caller(), AccessLevel::kUser));
+    if (op.has_request_txn()) CAIRN_RETURN_IF_ERROR(CheckVisible(backend, call_.caller(), op.request_txn()));
     absl::StatusOr<Encoded> encoded = Encode(op, backend);
     if (!encoded.ok()) return encoded.status();
     if (encoded->request.size() > backend.options.max_request_bytes) return errors::RequestTooLarge();

@@ -9,6 +9,7 @@
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/services/hidden_history.h"
 #include "kv/api/services/streams/streams.h"
 #include "kv/model/errors.h"
 #include "kv/watch/hub.h"
@@ -35,6 +36,8 @@ class WatchDriver final : public StreamDriver, private Completion {
       call_.load().SetKey(range.begin);  // The hub asks before each response.
       return Authorize(range);
     });
+    stream_->SetHiddenHistory(
+        [this](const KeyRange& range) { return HiddenThrough(call_.backend(), call_.caller(), range); });
     stream_->SetCatchUpGate([this] { return MayCatchUp(); });
     had_user_ = !NeedsLogin();
     call_.Read();
