@@ -31,6 +31,7 @@ cairn_library(cairn_store
           store/range/scratch_file.cc store/range/sorted_runs.cc
           store/response/response_memory.cc store/response/spill_files.cc
           store/attached_keys.cc store/compare.cc store/deletion_price.cc store/digest.cc store/generation.cc
+          store/history_scans.cc
           store/record_cache.cc store/store.cc store/store_reader.cc store/tiny_sizes.cc store/view.cc store/worker.cc store/writer.cc
           store/compaction/compactor.cc store/compaction/index_scan.cc store/compaction/plan.cc store/compaction/reclaimer.cc
           store/compaction/steps.cc store/compaction/table_merges.cc

@@ -114,6 +114,9 @@ struct HistoryLimits {
   // Ends the read after this revision. With it, a single key with few changes is read from the index, and
   // only `bytes` of that key count.
   std::optional<Revision> last = std::nullopt;
+  // For a range without `last`: skips what other such reads have found outside of it, which does not count.
+  // The result may then reach twice the limits.
+  bool shares_scans = false;
 };
 
 // Changes from the history, oldest first. The first and last revisions may be partial.

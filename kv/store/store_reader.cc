@@ -106,8 +106,10 @@ absl::StatusOr<HistoryChunk> ReadIndexedChanges(const View& view, std::span<cons
   return chunk;
 }
 
+// Adds every change that it passes to `scanned`, unless that is null.
 absl::StatusOr<HistoryChunk> ScanHistory(const View& view, RevisionId from, const KeyRange* range,
-                                         const HistoryLimits& limits) {
+                                         const HistoryLimits& limits,
+                                         ScannedKeys::Builder* scanned = nullptr) {
   const Revision last = LastToRead(view, limits);
   HistoryChunk chunk{.next = {.main = Next(last)}};
   std::shared_ptr<RevisionEvents> open;  // The last of `chunk.revisions`, still growing.
@@ -132,6 +134,7 @@ absl::StatusOr<HistoryChunk> ScanHistory(const View& view, RevisionId from, cons
         }
         bytes += kRowBytes + change.record.size();
         revision_bytes += kRowBytes + change.record.size();
+        if (scanned != nullptr) scanned->Add(id, kv.key);
         if (range != nullptr && !range->Contains(kv.key)) return true;
         if (open == nullptr || open->revision != id.main) {
           open = std::make_shared<RevisionEvents>(RevisionEvents{.revision = id.main, .events = {}});
@@ -141,6 +144,50 @@ absl::StatusOr<HistoryChunk> ScanHistory(const View& view, RevisionId from, cons
         return true;
       }));
   if (chunk.next.sub != 0) CAIRN_PROBE("history_read_ends_inside_a_revision");
+  return chunk;
+}
+
+// Whether looking up `matches` records costs less than scanning `changes`.
+bool IsSparse(std::size_t matches, std::size_t changes) { return matches <= changes / 8; }
+
+absl::StatusOr<HistoryChunk> ScanAndShare(const View& view, RevisionId from, const KeyRange& range,
+                                          const HistoryLimits& limits, HistoryScans& scans) {
+  ScannedKeys::Builder scanned;
+  CAIRN_ASSIGN_OR_RETURN(HistoryChunk chunk, ScanHistory(view, from, &range, limits, &scanned));
+  std::size_t matches = 0;
+  for (const auto& revision : chunk.revisions) matches += revision->events.size();
+  // A watch of most changes would only lose time by sorting them.
+  if (scanned.size() > 0 && IsSparse(matches, scanned.size()))
+    scans.Add(std::move(scanned).Finish(from, chunk.next));
+  return chunk;
+}
+
+absl::StatusOr<HistoryChunk> ReadSharingScans(const View& view, RevisionId from, const KeyRange& range,
+                                              const HistoryLimits& limits, HistoryScans& scans) {
+  constexpr int kMaxParts = 256;  // Bounds the time of one read.
+  HistoryChunk chunk{.next = from};
+  std::shared_ptr<RevisionEvents> open;  // The last of `chunk.revisions`, still growing.
+  std::size_t bytes = 0;
+  for (int parts = 0; parts < kMaxParts && bytes < limits.bytes && chunk.revisions.size() < limits.revisions;
+       ++parts) {
+    const std::shared_ptr<const ScannedKeys> part = scans.Containing(chunk.next);
+    // Another thread may have scanned with a newer view.
+    if (part == nullptr || part->end() > RevisionId{.main = Next(view.current())}) break;
+    const std::vector<RevisionId> matches = part->Find(range, chunk.next);
+    if (!IsSparse(matches.size(), part->size())) break;
+    CAIRN_PROBE("history_read_uses_a_shared_scan");
+    for (const RevisionId id : matches) {
+      if (open == nullptr || open->revision != id.main) {
+        open = std::make_shared<RevisionEvents>(RevisionEvents{.revision = id.main, .events = {}});
+        chunk.revisions.push_back(open);
+      }
+      CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view.RecordOf({.id = id}));
+      open->events.push_back(MakeEvent(id, record.change()));
+      bytes += kRowBytes + record.bytes().size();
+    }
+    chunk.next = part->end();
+  }
+  if (chunk.next == from) return ScanAndShare(view, from, range, limits, scans);
   return chunk;
 }
 
@@ -261,7 +308,10 @@ absl::StatusOr<EncodedResponse> StoreReader::ReadOnlyTxn(const etcdserverpb::Txn
 absl::StatusOr<HistoryChunk> StoreReader::ReadHistory(RevisionId from, const KeyRange* range,
                                                       const HistoryLimits& limits) {
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation_()));
-  return ReadHistoryOf(view, from, range, limits);
+  // A member may have removed some changes of the compact revision itself.
+  if (!limits.shares_scans || range == nullptr || limits.last || from.main <= view.compacted())
+    return ReadHistoryOf(view, from, range, limits);
+  return ReadSharingScans(view, from, *range, limits, CachesOf(view.generation())->scans);
 }
 
 absl::StatusOr<std::vector<StampRun>> StoreReader::ReadStamps(Revision first, Revision last,
@@ -270,13 +320,14 @@ absl::StatusOr<std::vector<StampRun>> StoreReader::ReadStamps(Revision first, Re
   return ReadStampsOf(view, first, last, max_runs);
 }
 
-std::shared_ptr<RecordReadahead> StoreReader::ReadaheadOf(const std::shared_ptr<Generation>& generation) {
+std::shared_ptr<StoreReader::CatchUpCaches> StoreReader::CachesOf(
+    const std::shared_ptr<Generation>& generation) {
   const absl::MutexLock lock(&mu_);
-  if (readahead_generation_.lock() != generation) {
-    readahead_generation_ = generation;
-    readahead_ = std::make_shared<RecordReadahead>(generation->options().record_cache_bytes / 8);
+  if (caches_generation_.lock() != generation) {
+    caches_generation_ = generation;
+    caches_ = std::make_shared<CatchUpCaches>(generation->options());
   }
-  return readahead_;
+  return caches_;
 }
 
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {
@@ -290,7 +341,7 @@ absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revisi
     RecordReadahead::Row row{.owner = nullptr, .bytes = cache->Find(replaced)};
     // Below the compact revision a scan would mostly meet dead records.
     if (row.bytes.empty() && replaced.main > generation->compacted())
-      row = ReadaheadOf(generation)->Find(generation->kv(), replaced);
+      row = CachesOf(generation)->readahead.Find(generation->kv(), replaced);
     if (!row.bytes.empty()) {
       CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row.bytes));
       return std::optional(Payload::FromString(std::string(change.record)));

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "kv/store/generation.h"
+#include "kv/store/history_scans.h"
 #include "kv/store/range/range_cursor.h"
 #include "kv/store/reader.h"
 #include "kv/store/record_cache.h"
@@ -44,14 +45,22 @@ class StoreReader final : public Reader {
   void ReleaseIdleViews() { idle_views_->Clear(); }
 
  private:
-  std::shared_ptr<RecordReadahead> ReadaheadOf(const std::shared_ptr<Generation>& generation);
+  // What the lagging watches of one generation share.
+  struct CatchUpCaches {
+    explicit CatchUpCaches(const StoreOptions& options)
+        : readahead(options.record_cache_bytes / 8), scans(options.record_cache_bytes / 2) {}
+
+    RecordReadahead readahead;
+    HistoryScans scans;
+  };
+  std::shared_ptr<CatchUpCaches> CachesOf(const std::shared_ptr<Generation>& generation);
 
   std::function<std::shared_ptr<Generation>()> generation_;
   const std::shared_ptr<ByteBudget> sort_memory_;  // Shared with cursors.
   const std::shared_ptr<IdleViews> idle_views_ = std::make_shared<IdleViews>();
   absl::Mutex mu_;
-  std::weak_ptr<Generation> readahead_generation_ ABSL_GUARDED_BY(mu_);
-  std::shared_ptr<RecordReadahead> readahead_ ABSL_GUARDED_BY(mu_);
+  std::weak_ptr<Generation> caches_generation_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<CatchUpCaches> caches_ ABSL_GUARDED_BY(mu_);
   OperationCounts operation_counts_;
 };
 

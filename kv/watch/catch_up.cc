@@ -32,7 +32,8 @@ absl::StatusOr<WatchScan> FromHistory(const WatchScan& scan, const KeyRange& ran
   CAIRN_ASSIGN_OR_RETURN(HistoryChunk chunk, reader.ReadHistory(scan.from, &range,
                                                                 {.revisions = limits.revisions,
                                                                  .bytes = limits.bytes,
-                                                                 .revision_bytes = limits.fragment_bytes}));
+                                                                 .revision_bytes = limits.fragment_bytes,
+                                                                 .shares_scans = true}));
   // At the end of the history, `next` may be any future revision. Only the revisions that were readable
   // before the call are certainly covered.
   read.end = std::min(chunk.next, std::max(RevisionId{.main = Next(readable)}, scan.from));

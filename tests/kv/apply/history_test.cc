@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <set>
 #include <string>
 #include <vector>
 
 #include "kv/model/errors.h"
 #include "kv/model/range.h"
+#include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
 
 namespace cairn::kv::test {
@@ -137,6 +139,76 @@ TEST_F(History, InsideACompactedRevisionNothingIsRead) {
                 .ReadHistory({.main = Revision{3}, .sub = 50}, nullptr, {.revisions = 1, .bytes = 1})
                 .status(),
             errors::Compacted());
+}
+
+class SharedScans : public History {
+ protected:
+  struct Walk {
+    Lines changes;
+    int reads = 0;
+  };
+
+  Walk ReadToEnd(RevisionId from, const KeyRange& range, const HistoryLimits& limits) {
+    Walk walk;
+    for (; from.main <= member_.reader().current_revision(); ++walk.reads) {
+      const HistoryChunk chunk = Read(from, &range, limits);
+      if (chunk.next <= from) ADD_FAILURE() << "no progress";
+      if (chunk.next <= from) break;
+      for (const auto& revision : chunk.revisions) {
+        for (const Event& event : revision->events) {
+          EXPECT_LT(event.id, chunk.next);
+          walk.changes.push_back(fmt::format("{}.{} {} {} {}", revision->revision, event.id.sub,
+                                             event.deletion, event.previous.has_value(),
+                                             event.record.bytes()));
+        }
+      }
+      from = chunk.next;
+    }
+    return walk;
+  }
+};
+
+TEST_F(SharedScans, AQuietRangeSkipsWhatAnotherHasScanned) {
+  for (int i = 0; i < 500; ++i) member_.Put(fmt::format("hot{}", i % 7), "1");
+  member_.Put("quiet1", "1");
+  member_.Put("quiet2", "1");
+  const HistoryLimits limits{.revisions = 20, .bytes = kMuch, .shares_scans = true};
+  const RevisionId from{.main = Revision{6}};
+  EXPECT_GT(ReadToEnd(from, KeyRange::FromPrefix("quiet1"), limits).reads, 20);
+  const Walk second = ReadToEnd(from, KeyRange::FromPrefix("quiet2"), limits);
+  EXPECT_EQ(second.changes.size(), 1U);
+  EXPECT_LE(second.reads, 2);
+}
+
+TEST_F(SharedScans, GiveTheChangesOfAPlainScan) {
+  Rng rng(1);
+  // Some keys end with others, and so share their bytes.
+  const auto key = [&rng] { return fmt::format("{}{}", rng.Chance(1, 2) ? "1" : "", rng.Below(150)); };
+  std::int64_t oldest = 1;
+  for (int round = 0; round < 400; ++round) {
+    etcdserverpb::TxnRequest txn;
+    std::set<std::string> keys;
+    for (std::uint64_t n = rng.Chance(1, 8) ? 60 : 3; n > 0; --n) keys.insert(key());
+    for (const std::string& each : keys) txn.add_success()->mutable_request_put()->set_key(each);
+    member_.Txn(txn);
+    if (rng.Chance(1, 5)) member_.Delete(key(), key());
+    const std::int64_t current = member_.reader().current_revision().value();
+    if (rng.Chance(1, 100)) member_.Compact(oldest = (oldest + current) / 2 + 1);
+
+    const std::string begin = key();
+    const KeyRange range = rng.Chance(1, 2) ? KeyRange::FromPrefix(begin)
+                                            : KeyRange::FromRequest(begin, rng.Chance(1, 4) ? key() : "");
+    const RevisionId from{.main = Revision{oldest + static_cast<std::int64_t>(rng.Below(
+                                                        static_cast<std::uint64_t>(current - oldest + 1)))},
+                          .sub = static_cast<std::int64_t>(rng.Below(2))};
+    const HistoryLimits shared{.revisions = 1 + rng.Below(30),
+                               .bytes = 100 + rng.Below(5000),
+                               .revision_bytes = 100 + rng.Below(2000),
+                               .shares_scans = true};
+    ASSERT_EQ(ReadToEnd(from, range, shared).changes,
+              ReadToEnd(from, range, {.revisions = kMuch, .bytes = kMuch}).changes)
+        << "round " << round;
+  }
 }
 
 }  // namespace
