@@ -16,6 +16,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds kLongestPause = std::chrono::hours(1);
 constexpr milliseconds kRevisionStep = std::chrono::minutes(5);
 constexpr int kStepsInPause = 10;
+// The store needs a moment to count what the previous compaction has freed.
+constexpr milliseconds kUrgentPause = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -41,9 +43,32 @@ std::optional<Revision> CompactionSchedule::Step(Time now, Revision current, boo
   const std::optional<Revision> target =
       is_leader && now >= earliest_ ? TargetRevision(now, current) : std::nullopt;
   AddSample(current);
-  if (!target || target == last_) return std::nullopt;
+  if (target <= last_) return std::nullopt;
   proposed_at_ = now;
   return target;
+}
+
+std::optional<Revision> CompactionSchedule::StepUrgently(Time now) {
+  if (max_samples_ == 0 || now < next_urgent_step_) return std::nullopt;
+  next_urgent_step_ = now + kUrgentPause;
+  for (milliseconds age = period_;; age = std::max<milliseconds>(age / 2, kShortestHistory)) {
+    // An empty optional is less than any revision.
+    if (const std::optional<Revision> target = RevisionOfAge(now, age); target > last_) {
+      proposed_at_ = now;
+      return target;
+    }
+    if (age <= kShortestHistory) return std::nullopt;
+  }
+}
+
+// Samples are at least a step apart, and the last one was taken less than a step ago.
+std::optional<Revision> CompactionSchedule::RevisionOfAge(Time now, milliseconds age) const {
+  const milliseconds age_of_last = std::chrono::floor<milliseconds>(now - (next_sample_ - step_));
+  const auto steps =
+      static_cast<std::size_t>((std::max(age - age_of_last, {}) + step_ - milliseconds(1)) / step_);
+  if (steps < samples_.size()) return samples_[samples_.size() - 1 - steps];
+  const Revision found = find_by_age_ ? find_by_age_(age) : Revision{0};
+  return found > Revision{0} ? std::optional(found) : std::nullopt;
 }
 
 void CompactionSchedule::Compacted(Revision revision) {
@@ -76,8 +101,10 @@ std::optional<Revision> AutoCompaction::Step(std::chrono::steady_clock::time_poi
     compacted = std::exchange(progress_->compacted, std::nullopt);
   }
   if (compacted) schedule_.Compacted(*compacted);
-  const bool may_propose = !waiting && group_.status().is_leader() && !(is_suspended_ && is_suspended_());
-  const std::optional<Revision> target = schedule_.Step(now, current_(), may_propose);
+  HistoryNeed need = HistoryNeed::kKeepAll;
+  if (!waiting && group_.status().is_leader()) need = need_ ? need_() : HistoryNeed::kRetention;
+  std::optional<Revision> target = schedule_.Step(now, current_(), need != HistoryNeed::kKeepAll);
+  if (!target && need == HistoryNeed::kUrgent) target = schedule_.StepUrgently(now);
   if (target) Propose(*target);
   return compacted;
 }

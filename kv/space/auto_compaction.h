@@ -4,6 +4,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -14,6 +15,12 @@
 #include "raft/replica/group.h"
 
 namespace cairn::kv {
+
+enum class HistoryNeed : std::uint8_t {
+  kKeepAll,
+  kRetention,  // Compact on schedule.
+  kUrgent,     // Puts are about to be rejected, so even the retention gives way.
+};
 
 // Decides when and to which revision to compact, like etcd's --auto-compaction-mode. It reads no clock.
 // Periodic mode samples the revision ten times per period (or per hour, if that is shorter) and compacts to
@@ -35,9 +42,16 @@ class CompactionSchedule {
   // Call more often than the sampling interval, with the applied revision. On the leader, returns the
   // revision to compact to, if one is due. Retries at the next sample unless Compacted() is called.
   std::optional<Revision> Step(Time now, Revision current, bool is_leader);
+  // Call after Step() while the need is urgent. In periodic mode, it first returns the retention's revision,
+  // and then halves the history that is left every few seconds, down to kShortestHistory.
+  std::optional<Revision> StepUrgently(Time now);
   void Compacted(Revision revision);
 
+  // Enough for a watcher to reconnect, and what Kubernetes keeps.
+  static constexpr std::chrono::minutes kShortestHistory{5};
+
  private:
+  [[nodiscard]] std::optional<Revision> RevisionOfAge(Time now, std::chrono::milliseconds age) const;
   // The oldest revision that the retention policy keeps.
   [[nodiscard]] std::optional<Revision> TargetRevision(Time now, Revision current) const;
   void AddSample(Revision current);
@@ -53,6 +67,7 @@ class CompactionSchedule {
   Time next_sample_ = Time::max();       // Stays at max() if all history is kept.
   Time earliest_;                        // Earliest time of the next compaction.
   Time proposed_at_;
+  Time next_urgent_step_;
   std::optional<Revision> last_;  // The last compact revision.
 };
 
@@ -61,13 +76,13 @@ class CompactionSchedule {
 class AutoCompaction {
  public:
   // `current` returns the applied revision. It and `group` must outlive all proposals (ReplicaRuntime::Stop).
-  // `is_suspended` is asked only while this member leads, and may be empty.
+  // `need` is asked only while this member leads. Without it, the retention always applies.
   AutoCompaction(raft::Group& group, std::function<Revision()> current, const Retention& retention,
-                 std::chrono::steady_clock::time_point start, std::function<bool()> is_suspended = nullptr,
+                 std::chrono::steady_clock::time_point start, std::function<HistoryNeed()> need = nullptr,
                  CompactionSchedule::FindByAge find_by_age = nullptr)
       : group_(group),
         current_(std::move(current)),
-        is_suspended_(std::move(is_suspended)),
+        need_(std::move(need)),
         schedule_(retention, start, std::move(find_by_age)),
         progress_(std::make_shared<Progress>()) {}
 
@@ -86,7 +101,7 @@ class AutoCompaction {
 
   raft::Group& group_;
   const std::function<Revision()> current_;
-  const std::function<bool()> is_suspended_;
+  const std::function<HistoryNeed()> need_;
   CompactionSchedule schedule_;
   const std::shared_ptr<Progress> progress_;
 };

@@ -48,11 +48,11 @@ bool DiskMonitor::Step() {
   const absl::StatusOr<DiskSpace> data = measure_(data_.path);
   const absl::StatusOr<DiskSpace> log = measure_(log_.path);
   if (!data.ok() || !log.ok()) return data_.low || log_.low;
-  volume_bytes_ = data->size;
   data_.free = data->free + reserve_->bytes();
   log_.free = log->free;
   // Free space as if the reserve were whole, so that its use does not admit more puts.
   const std::uint64_t available = data_.free - std::min(data_.free, reserve_bytes_);
+  data_available_ = available;
   UpdateLow(data_, available);
   UpdateLow(log_, log->free);
   free_.store(std::min(available, log->free));

@@ -58,8 +58,9 @@ class DiskMonitor {
 
   // Free space on the fuller disk at the last Step(), excluding the reserve. Thread-safe.
   [[nodiscard]] std::uint64_t free_bytes() const { return free_.load(); }
-  // The size of the data's volume at the last Step(); 0 if it is unknown.
-  [[nodiscard]] std::uint64_t volume_bytes() const { return volume_bytes_; }
+  // The same for the data's disk alone; UINT64_MAX before the first measurement.
+  [[nodiscard]] std::uint64_t data_free_bytes() const { return data_available_; }
+  [[nodiscard]] std::uint64_t data_low_bytes() const { return data_.low_bytes; }
   // The free space at which a low disk recovers. Thread-safe.
   [[nodiscard]] std::uint64_t sufficient_bytes() const {
     const std::uint64_t low = std::max(data_.low_bytes, log_.low_bytes);
@@ -79,7 +80,7 @@ class DiskMonitor {
   const Measure measure_;
   Disk data_;
   Disk log_;
-  std::uint64_t volume_bytes_ = 0;
+  std::uint64_t data_available_ = UINT64_MAX;
   std::uint64_t reserve_bytes_ = 0;               // The target size.
   std::uint64_t floor_ = 0;                       // Left to the log and to flushes.
   std::uint64_t least_store_bytes_ = UINT64_MAX;  // Since next to nothing has been spendable.

@@ -11,10 +11,18 @@ std::uint64_t RoomBytes(const Reader::Sizes& sizes, const DiskMonitor& disk, std
   return quota_bytes == 0 ? on_disk : std::min(on_disk, left(quota_bytes, sizes.in_use));
 }
 
-bool NeedsSpaceOfHistory(const SpaceInUse& space) {
+// Say that puts need 300 MB of free space, and the store has 100 MB. Below 600 MB free, the store has a
+// quarter of what it can have, and keeps an hour. Below 400 MB puts are about to be rejected, and history
+// goes at once. Below 200 MB not even an empty store would let them continue, so the hour stays for `undo`.
+HistoryNeed NeedOfHistorySpace(const SpaceInUse& space) {
   constexpr std::uint64_t kDefaultQuotaOfEtcd = std::uint64_t{2} << 30;
-  return space.has_quota || space.any_disk_is_low || space.store_bytes > kDefaultQuotaOfEtcd ||
-         (space.volume_bytes > 0 && space.store_bytes > space.volume_bytes / 4);
+  const std::uint64_t spare = space.free_bytes - std::min(space.free_bytes, space.low_bytes);
+  const bool is_short = spare < std::min(space.low_bytes / 2, space.store_bytes);
+  if (space.followers_reject_puts || (is_short && space.free_bytes + space.store_bytes > space.low_bytes))
+    return HistoryNeed::kUrgent;
+  const bool is_needed = space.has_quota || space.any_disk_is_low ||
+                         space.store_bytes > kDefaultQuotaOfEtcd || space.store_bytes > spare / 3;
+  return is_needed ? HistoryNeed::kRetention : HistoryNeed::kKeepAll;
 }
 
 // Dead bytes must not raise the alarm, also before they are counted. After a start or a snapshot, any part of

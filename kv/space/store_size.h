@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "kv/space/auto_compaction.h"
 #include "kv/space/disk_monitor.h"
 #include "kv/store/reader.h"
 
@@ -13,14 +14,17 @@ namespace cairn::kv {
                                       std::uint64_t quota_bytes);
 
 struct SpaceInUse {
-  std::uint64_t store_bytes = 0;   // Without dead records.
-  std::uint64_t volume_bytes = 0;  // 0: unknown.
-  bool has_quota = false;          // Of the store, or of a prefix.
-  bool any_disk_is_low = false;    // Of any member.
+  std::uint64_t store_bytes = 0;  // Without dead records.
+  // What the volume would leave free without any dead records. Other programs may use the rest of it.
+  std::uint64_t free_bytes = UINT64_MAX;
+  std::uint64_t low_bytes = 0;         // Puts need this much free space.
+  bool has_quota = false;              // Of the store, or of a prefix.
+  bool any_disk_is_low = false;        // Of any member.
+  bool followers_reject_puts = false;  // A majority of the disks is low, but not this one.
 };
-// Whether the default retention applies. Until then all history is kept, as on etcd
+// How much history the default retention keeps. Until the space is needed it keeps all, as etcd does
 // (docs/internals/space.md).
-[[nodiscard]] bool NeedsSpaceOfHistory(const SpaceInUse& space);
+[[nodiscard]] HistoryNeed NeedOfHistorySpace(const SpaceInUse& space);
 
 // The size that counts against --quota-backend-bytes. Not thread-safe.
 class SizeForQuota {

@@ -126,6 +126,24 @@ class SmallVolumeTest(unittest.TestCase):
                 rpc.Compact(revision=deletion.header.revision, physical=True)
                 wait_for(lambda: outcome(rpc.Put, key=b"k") == "OK", "free space")
 
+    def test_history_goes_before_a_put_is_rejected_on_a_shared_volume(self):
+        cluster = Cluster(CAIRND, nodes=1)
+        self.addCleanup(cluster.close)
+        [node], clock = cluster.nodes, cluster.directory / "clock"
+        disk = self.enterContext(small_disk(cluster.directory / "disk", 600))
+        node.data, node.wrapper = disk / "data", ["env", f"CAIRN_TEST_CLOCK={clock}"]
+        self.enterContext(cluster)
+        rpc = Rpc(node.client)
+        fill(disk, 200 * MIB)
+        for step in range(1, 21):  # Two hours, with more history than fits in each of them.
+            for _ in range(60):
+                wait_for(lambda: outcome(rpc.Put, key=b"k", value=os.urandom(MIB // 4)) == "OK", node.log_text)
+            clock.with_suffix(".new").write_text(f"{step * 370_000} 1000")
+            clock.with_suffix(".new").rename(clock)
+            lease = rpc.LeaseGrant(TTL=1).ID  # The loop that expires it also takes the samples of the retention.
+            wait_for(lambda lease=lease: rpc.LeaseTimeToLive(ID=lease).TTL < 0, "the lease to expire")
+        self.assertRegex(node.log_text(), r'compacted the history revision=\d+ reason="a disk is nearly full"')
+
 
 class FullDiskTest(unittest.TestCase):
     """Disks that fill up under running nodes. One waits, and the cluster may not care; all three, and nothing grows until there is room."""

@@ -47,7 +47,7 @@ class SpaceJobs final : public Part {
       : member_(member),
         auto_compaction_(
             as_root_, [this] { return database_.reader().current_revision(); }, member.settings.retention,
-            now, [this] { return KeepsAllHistory(); }, FindByStamps(member)) {}
+            now, [this] { return need_ = NeedOfSpace(); }, FindByStamps(member)) {}
 
   absl::Status Step(const Tick& tick) override {
     using enum api::BackgroundJob;
@@ -59,7 +59,10 @@ class SpaceJobs final : public Part {
                .disk_is_low = disk_is_low_,
                .kept = KeptByApplier()};
     }
-    if (member_.Begins(kAutoCompaction, "auto-compaction")) Audit(auto_compaction_.Step(tick.now));
+    if (member_.Begins(kAutoCompaction, "auto-compaction")) {
+      const HistoryNeed need_before = need_;  // It is not asked while a proposal is in flight.
+      Report(auto_compaction_.Step(tick.now), need_before);
+    }
     database_.ReclaimSpace(room_);
     return absl::OkStatus();
   }
@@ -71,8 +74,12 @@ class SpaceJobs final : public Part {
   }
 
  private:
-  void Audit(std::optional<Revision> compacted) {
-    if (!compacted || audit_log_ == nullptr) return;
+  void Report(std::optional<Revision> compacted, HistoryNeed need) {
+    if (!compacted) return;
+    LogInfo("compacted the history", {{"revision", fmt::to_string(*compacted)},
+                                      {"reason", need == HistoryNeed::kUrgent ? "a disk is nearly full"
+                                                                              : "the retention has passed"}});
+    if (audit_log_ == nullptr) return;
     audit_log_->Append({.method = "/etcdserverpb.KV/Compact",
                         .address = "automatic",
                         .request = fmt::format(R"({{"revision":"{}"}})", *compacted)});
@@ -80,14 +87,22 @@ class SpaceJobs final : public Part {
 
   // The store tells whether it came from etcd, because a member that joined later has none of etcd's files. A
   // leader has the cluster's store, so one successful read is enough.
-  bool KeepsAllHistory() {
-    if (!member_.settings.retention_is_default) return false;
+  HistoryNeed NeedOfSpace() {
+    if (!member_.settings.retention_is_default) return HistoryNeed::kRetention;
     if (!was_converted_.ok()) was_converted_ = database_.WasConvertedFromEtcd();
-    return was_converted_.value_or(true) ||
-           !NeedsSpaceOfHistory({.store_bytes = database_.reader().sizes().in_use,
-                                 .volume_bytes = storage_.disk_monitor().volume_bytes(),
-                                 .has_quota = quota_bytes_ > 0 || !database_.quotas()->empty(),
-                                 .any_disk_is_low = !database_.alarms()->low_on_disk.empty()});
+    if (was_converted_.value_or(true)) return HistoryNeed::kKeepAll;
+    const Reader::Sizes sizes = database_.reader().sizes();
+    const DiskMonitor& disk = storage_.disk_monitor();
+    const std::shared_ptr<const Alarms> alarms = database_.alarms();
+    const HistoryNeed need = NeedOfHistorySpace(
+        {.store_bytes = sizes.in_use,
+         .free_bytes = std::min(disk.data_free_bytes(), UINT64_MAX / 2) + (sizes.allocated - sizes.in_use),
+         .low_bytes = disk.data_low_bytes(),
+         .has_quota = quota_bytes_ > 0 || !database_.quotas()->empty(),
+         .any_disk_is_low = !alarms->low_on_disk.empty(),
+         .followers_reject_puts = !disk_is_low_ && alarms->DisksAreLow(database_.members()->config)});
+    // Until the store has counted, the last compaction may already have freed enough.
+    return sizes.counting ? std::min(need, HistoryNeed::kRetention) : need;
   }
 
   void CheckDiskSpace() {
@@ -116,7 +131,8 @@ class SpaceJobs final : public Part {
   KvDatabase& database_ = member_.database();
   const std::uint64_t quota_bytes_ = static_cast<std::uint64_t>(member_.settings.quota_bytes);
   RootGroup as_root_{member_.replica, database_};
-  absl::StatusOr<bool> was_converted_;  // An error until it is read.
+  absl::StatusOr<bool> was_converted_;        // An error until it is read.
+  HistoryNeed need_ = HistoryNeed::kKeepAll;  // As last asked.
   AutoCompaction auto_compaction_;
   api::AuditLog* audit_log_ = nullptr;
   SizeForQuota size_;  // The quota serializes its calls.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "etcd/rpc.pb.h"
 #include "kv/apply/kv_result.h"
@@ -79,13 +80,13 @@ TEST_F(AutoCompactionTest, TheDefaultKeepsAllHistoryUntilItsSpaceIsNeeded) {
   constexpr std::uint64_t kGiB = 1 << 30;
   constexpr int kMonth = 30 * 24 * 60;
   for (const SpaceInUse needed : {SpaceInUse{.store_bytes = 2 * kGiB + 1},
-                                  {.store_bytes = kGiB + 1, .volume_bytes = 4 * kGiB},
+                                  {.store_bytes = kGiB + 1, .free_bytes = 3 * kGiB},
                                   {.has_quota = true},
                                   {.any_disk_is_low = true}}) {
-    SpaceInUse space{.store_bytes = kGiB, .volume_bytes = needed.volume_bytes};
+    SpaceInUse space{.store_bytes = kGiB, .free_bytes = needed.free_bytes};
     AutoCompaction compaction(
         group_, [this] { return current_; }, KeepFor{std::chrono::hours(1)}, start_,
-        [&space] { return !NeedsSpaceOfHistory(space); });
+        [&space] { return NeedOfHistorySpace(space); });
     for (int minute = 0; minute <= kMonth; ++minute) {
       ASSERT_EQ(Proposed(), std::nullopt) << "minute " << minute;
       if (minute == kMonth) space = needed;
@@ -97,6 +98,37 @@ TEST_F(AutoCompactionTest, TheDefaultKeepsAllHistoryUntilItsSpaceIsNeeded) {
     EXPECT_GE(Proposed(), kMonth - 120);
     Respond(absl::OkStatus());
   }
+}
+
+TEST(HistoryNeed, FollowsTheSpaceThatIsFree) {
+  const auto need = [](std::uint64_t free) {
+    return NeedOfHistorySpace({.store_bytes = 100, .free_bytes = free, .low_bytes = 300});
+  };
+  EXPECT_EQ(need(600), HistoryNeed::kKeepAll);
+  EXPECT_EQ(need(590), HistoryNeed::kRetention);
+  EXPECT_EQ(need(400), HistoryNeed::kRetention);
+  EXPECT_EQ(need(399), HistoryNeed::kUrgent);
+  EXPECT_EQ(need(201), HistoryNeed::kUrgent);
+  EXPECT_EQ(need(200), HistoryNeed::kRetention) << "no compaction would help";
+  EXPECT_EQ(NeedOfHistorySpace({.any_disk_is_low = true, .followers_reject_puts = true}),
+            HistoryNeed::kUrgent);
+}
+
+TEST_F(AutoCompactionTest, AnUrgentNeedShortensTheHistoryStepByStep) {
+  constexpr int kHours = 3 * 3600;
+  HistoryNeed need = HistoryNeed::kKeepAll;
+  AutoCompaction compaction(
+      group_, [this] { return current_; }, KeepFor{std::chrono::hours(1)}, start_, [&need] { return need; });
+  std::vector<std::int64_t> minutes_kept;
+  for (int second = 0; second < kHours + 90; ++second) {
+    if (second == kHours + 60) need = HistoryNeed::kUrgent;
+    current_ = Revision{second};
+    compaction.Step(start_ + seconds(second));
+    if (!Proposed()) continue;
+    minutes_kept.push_back((second - *Proposed()) / 60);
+    Respond(absl::OkStatus());
+  }
+  EXPECT_EQ(minutes_kept, (std::vector<std::int64_t>{61, 31, 19, 13, 7}));
 }
 
 TEST_F(AutoCompactionTest, OnlyTheLeaderProposes) {
