@@ -368,7 +368,8 @@ absl::Status RunningNode::StartServers() {
               "Memory limit that caches and budgets are sized for; 0 without one.",
               static_cast<double>(resources_.memory_bytes.value_or(0)));
     out.Gauge("cairn_cpu_cores",
-              "Cores that thread counts are sized for, from --cores or CPU affinity and cgroup quota.",
+              "Cores that thread counts are sized for, from --cores or CPU affinity, cgroup quota and memory "
+              "limit.",
               resources_.cores);
     for (const auto& part : parts_) part->AddMetrics(out);
   };

@@ -3,6 +3,8 @@
 import os
 import pathlib
 import re
+import signal
+import time
 import unittest
 
 import grpc
@@ -10,6 +12,7 @@ import grpc
 import suite
 from client import Client, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from footprint import memory
 from programs import run_program
 from rpc import Rpc
 
@@ -124,6 +127,35 @@ class MemoryLimitTest(unittest.TestCase):
             check = cairnctl(unlimited, "check")
             self.assertEqual(check.returncode, 0, check.stdout + check.stderr)
             self.assertLess(max(map(peak_bytes, limited)), 256 * MIB)
+
+    def test_large_responses_of_each_kind_on_many_cores(self):
+        if re.search(rb"__[at]san_init", CAIRND.read_bytes()):
+            self.skipTest("a sanitizer multiplies the memory")
+        with Cluster(CAIRND, nodes=1, extra=[*LIMIT, "--cores=128"]) as cluster:
+            [node] = cluster.nodes
+            rpc, pods = Rpc(node.client), {"key": b"/pods/", "range_end": b"/pods0"}
+            rpc.LeaseGrant(ID=1, TTL=3600)
+            rpc.RoleAdd(name="large")
+            for first in range(0, 4000, 100):
+                rpc.Txn(success=[{"request_put": {"key": b"/pods/%05d" % number + os.urandom(2000), "lease": 1,
+                                                  "value": os.urandom(1000)}} for number in range(first, first + 100)])
+            for _ in range(8):
+                rpc.RoleGrantPermission(name="large", perm={"key": os.urandom(1_000_000)})
+            clients = [Rpc(node.client, seconds=120) for _ in range(64)]
+            for client in clients:
+                client.Version()
+            for name, fields in (("Range", pods), ("Range", {**pods, "sort_target": "VALUE", "sort_order": "DESCEND"}),
+                                 ("Txn", {"success": [{"request_range": pods}, {"request_put": {"key": b"k"}}]}),
+                                 ("LeaseTimeToLive", {"ID": 1, "keys": True}), ("RoleGet", {"role": "large"})):
+                node.signal(signal.SIGSTOP)  # The requests start together also on a small machine.
+                calls = [client.start(name, **fields) for client in clients]
+                node.signal(signal.SIGCONT)
+                peak = 0
+                while not all(call.done() for call in calls):
+                    peak = max(peak, memory(node, "RssAnon"))  # The kernel can evict the responses' files.
+                    time.sleep(0.01)
+                self.assertGreater(min(len(call.result()) for call in calls), 8_000_000, name)
+                self.assertLess(peak, 256 * MIB, (name, list(fields)))
 
     def test_cores_follow_the_affinity(self):
         cores = os.sched_getaffinity(0)

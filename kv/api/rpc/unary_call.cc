@@ -231,8 +231,8 @@ absl::Status UnaryCall::Respond(const KvResult& result) {
 }
 
 absl::Status UnaryCall::Respond(const google::protobuf::MessageLite& response) {
-  SetResponse(EncodeMessage(response));
-  return absl::OkStatus();
+  response_ = EncodeMessage(response);
+  return state_.share.Finalize(response_);  // Such as a large role, which many clients could ask for at once.
 }
 
 void UnaryCall::SetResponse(EncodedMessage response) {

@@ -18,6 +18,10 @@ namespace {
 // A request is copied by the client port, the log and the store, and several are in flight.
 constexpr std::uint64_t kMemoryPerRequestByte = 32;
 
+// Each thread that serves or reads has buffers, an allocator cache and a response in progress beyond the
+// budgets. A pod without a CPU limit sees all cores of its node.
+constexpr std::uint64_t kMemoryPerCore = 64 << 20;
+
 // Below this limit, the budgets under overload can use all of it.
 constexpr std::uint64_t kMemoryForBudgets = std::uint64_t{4} << 30;
 
@@ -66,6 +70,8 @@ Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, 
   const std::uint64_t limit = settings.memory_limit.value_or(cgroup.memory_bytes.value_or(0));
   if (limit == 0) return resources;
   resources.memory_bytes = limit;
+  resources.cores = static_cast<int>(std::min(static_cast<std::uint64_t>(resources.cores),
+                                              std::max(limit, kSmallestMemoryLimit) / kMemoryPerCore));
   const std::uint64_t needed = kMemoryPerRequestByte * settings.max_request_bytes;
   if (settings.memory_limit) {
     const std::uint64_t usable = std::min(limit, cgroup.memory_bytes.value_or(limit));

@@ -79,6 +79,14 @@ TEST(Resources, TheCoresFlagOverridesQuotaAndAffinity) {
   EXPECT_EQ(ChooseResources(settings, {}, 64).cores, 8);
 }
 
+TEST(Resources, TheMemoryLimitBoundsTheCores) {
+  Settings settings;
+  settings.cores = 128;
+  EXPECT_EQ(ChooseResources(settings, {.memory_bytes = 256 << 20}, 2).cores, 4);
+  EXPECT_EQ(ChooseResources({}, {.memory_bytes = 1 << 30}, 128).cores, 16);
+  EXPECT_EQ(ChooseResources({}, {.memory_bytes = 1 << 20}, 2).cores, 2);
+}
+
 TEST(Resources, TheFlagOverridesTheCgroup) {
   const CgroupLimits cgroup{.memory_bytes = 512 << 20};
   Settings settings;
