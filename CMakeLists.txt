@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(cairn VERSION 0.8.0 LANGUAGES CXX)
+project(cairn VERSION 0.9.0 LANGUAGES CXX)
 
 # No cross compiler of version 16 is packaged (cmake/arm64.toolchain.cmake).
 set(oldest_GNU 16)

@@ -2,7 +2,7 @@
 name: cairn
 
 x-member: &member
-  image: localhost/cairn:0.8.0
+  image: localhost/cairn:0.9.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s

@@ -84,7 +84,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: cairn}
       containers:
         - name: cairnd
-          image: localhost/cairn:0.8.0
+          image: localhost/cairn:0.9.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -64,7 +64,7 @@ MUTUAL_TLS = COMMON | IGNORED | {
     "grpc-keepalive-min-time": "1s", "grpc-keepalive-interval": "30s", "grpc-keepalive-timeout": "10s",
     "max-concurrent-streams": "1000", "max-request-bytes": "4194304", "max-txn-ops": "256", "max-learners": "2",
     "auth-token": "simple", "auth-token-ttl": "600", "audit-log": "{own}/audit.log", "leader-priority": "1",
-    "audit-prefix": "{prefix_without_config}", "CAIRN_CLUSTER_DIR": "{shared}",
+    "audit-prefix": "tenant/", "CAIRN_CLUSTER_DIR": "{shared}",
     "snapshot-count": "100", "snapshot-catchup-entries": "50", "memory-limit": "512MiB",
     "auto-compaction-mode": "periodic", "auto-compaction-retention": "30m", "watch-progress-notify-interval": "5s",
     "quota-backend-bytes": "1073741824", "disk-low-bytes": "1048576",

@@ -75,7 +75,6 @@ class UpgradeSettingsTest(unittest.TestCase):
         own = self.cluster.directory / f"{node.name}-files"
         own.mkdir(exist_ok=True)
         fields = self.fields | vars(node) | {"own": own, "founders": self.cluster.founders,
-                                             "prefix_without_config": "" if node.name == "n3" else "tenant/",
                                              "password_beside_config": self.fields["password"] if node.name == "n3" else ""}
         values = {name: value.format(**fields) for name, value in self.group.items()}
         # The release would reject a flag that it does not know, but it ignores the variable.

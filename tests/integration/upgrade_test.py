@@ -159,13 +159,13 @@ class UpgradeTest(unittest.TestCase):
                     root.Put(key=b"a/first", value=node.name.encode())
                     run(node, "check", "--cluster", f"--user=root:{password('root')}")
 
-    def test_a_logout_is_confirmed_only_once_no_member_ignores_it(self):
+    def test_a_logout_is_confirmed_beside_members_of_the_release(self):
         with Cluster(RELEASED) as cluster:
             enable(cluster.nodes[0])
             for node in cluster.nodes:
                 self.replace_binary(cluster, node, cairnd_from_environment(), needs_snapshot=False)
                 wait_for(lambda: node.metric("cairn_failure_tolerance") == 1, "streams to both peers")
-                self.assertEqual(login(node, "root").Logout().ended, node is cluster.nodes[-1])
+                self.assertTrue(login(node, "root").Logout().ended)
 
     def test_doctor_names_each_release(self):
         def releases(node):

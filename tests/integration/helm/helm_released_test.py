@@ -71,10 +71,10 @@ class ReleasedTest(chart_fixture.ChartTest):
 
     def test_in_argo_cds_order_the_record_of_the_founding_still_holds(self):
         self.kubectl("create", "secret", "generic", "join", "--from-literal=secret=" + "j" * 32)
-        values = "--set=tls.mode=none,joinSecret=join"
+        values = "--set=tls.mode=none,allowOpenPorts=true,joinSecret=join"
         self.assertEqual(sync(self, values, replicas=1, chart=self.released), "")
         self.ctl("put", "k", "v")
-        self.assertEqual(sync(self, values, "--set=allowOpenPorts=true", replicas=1), "")
+        self.assertEqual(sync(self, values, replicas=1), "")
         self.assert_released(False)
         self.assertEqual(self.ctl("get", "k"), "k\nv\n")
         self.lose_volumes(0)

@@ -11,6 +11,7 @@ from deploy_tools import CHART, HELMS, expand, released_chart
 from gitops import annotation, parent_chart
 from manifests_test import CONTAINER, DEPLOY, OBJECTS, yaml  # Skips this file without python3-yaml.
 from programs import run, run_program, succeeds
+from version_test import RELEASES
 
 OPEN = "tls.mode=none,allowOpenPorts=true"
 REJECTED = {
@@ -74,7 +75,7 @@ class RenderTest(unittest.TestCase):
                              {"", "pre-upgrade,pre-rollback"})
 
     def test_the_defaults_of_the_last_release_give_the_same_objects(self):
-        if not succeeds("git", "-C", CHART, "cat-file", "-e", "5167c7a"):
+        if not succeeds("git", "-C", CHART, "cat-file", "-e", RELEASES[-1][1]):
             self.skipTest("needs the repository's history")
         released, chart = released_chart(self.directory), shutil.copytree(CHART, self.directory / "chart")
         shutil.copy(released / "values.yaml", chart)

@@ -59,7 +59,7 @@ def facts(helm: pathlib.Path, chart: pathlib.Path) -> set[str]:
 
     values = yaml.safe_load((chart / "values.yaml").read_text(encoding="utf-8"))
     found = render() | {f"chart-value {path} = {json.dumps(value)}" for path, value in leaves(values, "")}
-    allowed = ["--set=allowOpenPorts=true"] if "allowOpenPorts" in values else []  # It changes no object.
     for name, assignments in VALUE_SETS.items():
-        found |= {f"{fact} when {name}" for fact in render(f"--set={assignments}", *allowed)}
+        # allowOpenPorts changes no object.
+        found |= {f"{fact} when {name}" for fact in render(f"--set={assignments},allowOpenPorts=true")}
     return found
