@@ -112,6 +112,10 @@ SELF_SIGNED = COMMON | {
 
 GROUPS = (MUTUAL_TLS, RESTORED, SELF_SIGNED)
 
+# Variables of other images in the groups. cairnd knows them by a rule, so no list of its settings has them.
+FOREIGN = {"ETCD_CFG_CLIENT_CERT_AUTH", "ETCD_CFG_CLIENT_CLIENT_CERT_AUTH", "ETCD_CFG_PEER_CLIENT_CERT_AUTH",
+           "ETCD_CLIENT_CERT_AUTH_FILE"}
+
 # The settings in no group, with the reasons.
 LEFT_OUT = {
     **each("starts no member", "help version"),

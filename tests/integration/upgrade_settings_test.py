@@ -15,7 +15,7 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
-from every_setting import GROUPS, LEFT_OUT, MUTUAL_TLS, PASSWORD, RESTORED, SELF_SIGNED
+from every_setting import FOREIGN, GROUPS, LEFT_OUT, MUTUAL_TLS, PASSWORD, RESTORED, SELF_SIGNED
 from failover_clients import FailoverClient, Load
 from pki import Authority, client_context
 from programs import run
@@ -46,7 +46,7 @@ class CoverageTest(unittest.TestCase):
     def test_every_setting_has_a_value_or_a_reason(self):
         recorded = {fact.split()[-1] for fact in records.facts_in(records.RECORD) if fact.startswith("variable of cairnd ")}
         known = {*map(variable_of, flags_of(RELEASED) | flags_of(cairnd_from_environment())), *recorded,
-                 *sources.variables_of_cairnd(ROOT)}
+                 *sources.variables_of_cairnd(ROOT), *FOREIGN}
         self.assertEqual({variable_of(name) for table in (*GROUPS, LEFT_OUT) for name in table}, known, "see every_setting.py")
 
 
