@@ -10,8 +10,13 @@ from system import ROOT, run, write
 from target import Target
 
 # Part of a base system, with stable sonames. The host's copies get its security updates.
-HOST_LIBRARIES = {"libc", "libdl", "libm", "libresolv", "libssl", "libcrypto", "libcrypt", "libsystemd",
-                  "libz", "libzstd", "liblz4", "liblzma"}
+HOST_LIBRARIES = {"libssl", "libcrypto", "libcrypt", "libsystemd", "libz", "libzstd", "liblz4", "liblzma"}
+
+
+def is_part_of_glibc(target: Target, library: pathlib.Path) -> bool:
+    """Such a library works only with the loader and the libc.so of its own build, and those are always the host's."""
+    (package,) = linked.owners(target, {library.resolve()}).values()
+    return linked.query(package.root, "--show", "--showformat=${source:Package}", package.name) == "glibc"
 
 
 def bundle_libraries(target: Target, programs: list[pathlib.Path], directory: pathlib.Path) -> set[str]:
@@ -20,23 +25,27 @@ def bundle_libraries(target: Target, programs: list[pathlib.Path], directory: pa
     from_host, pending = set(), [*programs, *directory.iterdir()]
     while pending:
         for name in linked.needed_libraries(pending.pop()):
-            if name.split(".")[0] in HOST_LIBRARIES:
+            if name in from_host or (directory / name).exists():
+                continue
+            if name.split(".")[0] in HOST_LIBRARIES or is_part_of_glibc(target, paths[name]):
                 from_host.add(name)
-            elif not (directory / name).exists():
+            else:
                 shutil.copyfile(paths[name], directory / name)
                 pending.append(directory / name)
     return from_host
 
 
 def requirements(target: Target, sonames: set[str], elves: list[pathlib.Path]) -> str:
-    """A line for each library, with the newest symbol versions that are needed of it."""
+    """A line for each library, with the newest symbol versions that are needed of it, and those that have no number."""
     headers = run(target.tool("objdump"), "--private-headers", *elves)
     text = ""
     for soname in sorted(sonames):
         needs = "".join(re.findall(rf"required from {re.escape(soname)}:\n((?:    .*\n)+)", headers))
         versions = re.findall(r" (\w+)_(\d[\d.]*)$", needs, re.MULTILINE)
         newest = dict(sorted(versions, key=lambda version: [int(part) for part in version[1].split(".")]))
-        text += f"  {soname:18}{' '.join(f'{name}_{number}' for name, number in newest.items())}".rstrip() + "\n"
+        unnumbered = sorted(set(re.findall(r" (\w+_[A-Za-z]+)$", needs, re.MULTILINE)))
+        words = [*(f"{name}_{number}" for name, number in newest.items()), *unnumbered]
+        text += f"  {soname:18}{' '.join(words)}".rstrip() + "\n"
     return text
 
 

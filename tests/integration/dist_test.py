@@ -14,6 +14,7 @@ from cluster import wait_for
 from deploy_tools import CHART, HELMS, TOOLS, bootstrap, can_unshare, package
 from package_test import ROOT
 from programs import run, run_program, succeeds
+from tarball_test import GLIBC
 
 PROGRAMS = ("cairnd", "cairnctl", "cairn-bench", "cairn-torture")
 # The mounts and every process end with the namespaces.
@@ -90,6 +91,10 @@ class DistTest(unittest.TestCase):
     def test_the_runtime_searches_only_its_own_directory(self):
         for soname in ("libstdc++.so.6", "libgcc_s.so.1"):
             self.assertEqual(run("patchelf", "--print-rpath", self.unpacked / "usr/lib/cairn" / soname), "$ORIGIN\n")
+
+    def test_the_tarball_brings_no_part_of_glibc(self):
+        names = {pathlib.Path(path).name for path in run("tar", "-tf", self.tarball).splitlines()}
+        self.assertEqual(names & {*GLIBC, "libstdc++.so.6"}, {"libstdc++.so.6"})
 
     def test_sbom_and_notices_name_what_is_linked(self):
         components = {each["name"]: each for each in json.loads((self.dist / "sbom.cdx.json").read_text())["components"]}
