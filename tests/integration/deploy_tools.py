@@ -33,9 +33,10 @@ def package(out, *flags):
     return run(ROOT / "dev", "package", "--quick", "--no-build", "--out", out, *flags)
 
 
-def bootstrap(directory):
-    """A minimal root of this machine's release of Debian."""
+def bootstrap(directory, *packages):
+    """A minimal root of this machine's release of Debian, with these packages too."""
     run("unshare", "--mount", "--propagation=private", "debootstrap", "--variant=minbase",
+        *([f"--include={','.join(packages)}"] if packages else []),
         platform.freedesktop_os_release()["VERSION_CODENAME"], directory, run(ROOT / ".ci/apt-mirror").strip(), timeout=1200)
     for archive in directory.glob("var/cache/apt/archives/*.deb"):
         archive.unlink()

@@ -1,8 +1,8 @@
 """The hosts of the manual's examples, so that its commands run with the addresses and paths that they name.
 
 All hosts share a network namespace that has only loopback, where 192.0.2.0/24 is local. Each has a mount namespace with its own
-/etc, /run, /var/lib and /mnt. /var/lib/cairn is a mount point with a lost+found, and /mnt/backup is shared. Members run as the
-user cairn. Unless root runs the test, only one user ID is available, so wrong owners and modes go unnoticed.
+/etc, /run, /var/lib, /var/log and /mnt. /var/lib/cairn is a mount point with a lost+found, and /mnt/backup is shared. Members
+run as the user cairn. Unless root runs the test, only one user ID is available, so wrong owners and modes go unnoticed.
 """
 
 import os
@@ -28,6 +28,7 @@ mount --bind "$3" run/bin/cairnctl
 mount --bind volume lib/cairn
 mount --bind ../shared mnt/backup
 mount --rbind lib /var/lib
+mount --bind log /var/log
 mount --rbind run /run
 mount --rbind etc /etc
 mount --rbind mnt /mnt
@@ -56,7 +57,8 @@ class Host:
             assert self.holder.stdout.readline() == "mounted\n"
 
     def create_files(self):
-        for name in ("etc/default", "etc/systemd/system", "run/bin", "lib/cairn", "mnt/backup", "volume", "../shared", "../work"):
+        for name in ("etc/default", "etc/logrotate.d", "etc/systemd/system", "run/bin", "lib/cairn", "log", "mnt/backup",
+                     "volume", "../shared", "../work"):
             (self.root / name).mkdir(parents=True, exist_ok=True)
         for name in ("alternatives", "ld.so.cache", "ssl/openssl.cnf"):
             subprocess.run(["cp", "-R", "--parents", f"/etc/{name}", self.root], check=False)

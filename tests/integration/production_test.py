@@ -1,5 +1,6 @@
-"""The production checklist, run from its page on the hosts of hosts.py. Skipped without promtool."""
+"""The production checklist, run from its page on the hosts of hosts.py. Skipped without promtool and logrotate."""
 
+import gzip
 import json
 import shutil
 import unittest
@@ -11,8 +12,29 @@ from procedures import Procedures, blocks_by_heading
 from programs import run
 
 
-@unittest.skipUnless(shutil.which("promtool"), "needs promtool")
+@unittest.skipUnless(shutil.which("promtool") and shutil.which("logrotate", path="/usr/sbin"), "needs promtool and logrotate")
 class ProductionChecklist(Procedures):
+    def audit_logs(self):
+        """The text of all members' files, with the rotated ones."""
+        return b"".join(gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()
+                        for host in self.members for path in host.root.glob("log/cairn/audit.log*")).decode()
+
+    def wait_for_audit_record(self, key):
+        wait_for(lambda: any('"user":"web"' in line and f'"key":"{key}"' in line for line in self.audit_logs().splitlines()),
+                 self.logs)
+
+    def check_that_rotation_loses_no_record(self, write):
+        keys = [f"/app/secrets/day{day}" for day in range(3)]
+        for key in keys:
+            for host in self.members:
+                host.run("logrotate --force --state /var/lib/logrotate.status /etc/logrotate.d/cairn")
+            self.run_block(write.replace("/app/secrets/token", key))
+            self.wait_for_audit_record(key)
+        self.assertTrue(list(self.directory.glob("n?/log/cairn/audit.log.2.gz")))
+        for key in ("/app/secrets/token", *keys):
+            self.assertEqual(self.audit_logs().count(f'"key":"{key}"'), 1, key)
+        self.assertIn("/etcdserverpb.Auth/UserGrantRole", self.audit_logs())
+
     def test_from_bare_hosts_to_no_finding(self):
         self.sections = blocks_by_heading(["getting-started/production.md"])
         self.unread = set(self.sections)
@@ -24,11 +46,12 @@ class ProductionChecklist(Procedures):
         self.export(export)
         self.run_everywhere(finish)
 
-        for block in self.blocks("Give each client its rights"):
-            self.run_block(block)
-        wait_for(lambda: any('"user":"web"' in line and '"key":"/app/secrets/token"' in line for host in self.members
-                             for line in host.journal().splitlines()), self.logs)
-        self.assertFalse(any("hunter2" in host.journal() for host in self.members))
+        rights, write = self.blocks("Give each client its rights")
+        self.run_block(rights)
+        self.run_block(write)
+        self.wait_for_audit_record("/app/secrets/token")
+        self.check_that_rotation_loses_no_record(write)
+        self.assertNotIn("hunter2", self.audit_logs() + "".join(host.journal() for host in self.members))
 
         [backup] = self.blocks("Check the backups")
         self.run_block(backup)

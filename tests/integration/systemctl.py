@@ -1,7 +1,7 @@
 """Takes the place of systemctl on a host of hosts.py, for cairnd.service alone.
 
-Of the unit and its drop-ins it follows the user, the environment, StateDirectory=, RequiresMountsFor=, ReadWritePaths= and
-Type=notify. It never restarts a member, so a procedure cannot succeed by a retry that its page does not mention.
+Of the unit and its drop-ins it follows the user, the environment, StateDirectory=, LogsDirectory=, RequiresMountsFor=,
+ReadWritePaths= and Type=notify. It never restarts a member, so a procedure cannot succeed by a retry that its page lacks.
 """
 
 import contextlib
@@ -54,6 +54,10 @@ def launch():
     directory.mkdir(exist_ok=True)
     if directory.stat().st_uid != user.pw_uid:
         subprocess.run(["chown", "-R", f"{user.pw_uid}:{user.pw_gid}", directory], check=True)
+    for name in directive("LogsDirectory"):
+        logs = pathlib.Path("/var/log", name)
+        logs.mkdir(int(("755", *directive("LogsDirectoryMode"))[-1], 8), exist_ok=True)
+        os.chown(logs, user.pw_uid, user.pw_gid)
     for path in (str(directory), *directive("ReadWritePaths")):
         assert path in directive("RequiresMountsFor") or not os.path.ismount(path), f"the unit does not wait for {path}"
     environment = {**TEST_SETTINGS, "PATH": os.environ["PATH"], "HOME": user.pw_dir, "NOTIFY_SOCKET": "/run/notify"}
