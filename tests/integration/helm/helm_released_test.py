@@ -32,7 +32,6 @@ class ReleasedTest(chart_fixture.ChartTest):
         later_class = "--set=global.storageClass=ignored"  # Claims that exist without a class stay so.
         self.helm("install", "cairn", self.released, values, "--wait")
         self.assert_released(True)
-        self.kubectl("create", "configmap", "cairn-size", "--from-literal=size=3")  # A cluster that 0.4.0 founded has it.
         with RecordedLoad(self.members, self.root_files()) as load:
             self.settle(load, 3)
             for step, is_released in ((["upgrade", "cairn", CHART, "--reuse-values"], False), (["rollback", "cairn", "1"], True),
@@ -42,8 +41,7 @@ class ReleasedTest(chart_fixture.ChartTest):
                 self.assert_released(is_released)
             self.resize(5)
             self.settle(load, 5)
-            for name in ("cairn-members", "cairn-size"):
-                self.assertEqual(self.get("configmap", name)["data"]["size"], "5")
+            self.assertEqual(self.get("configmap", "cairn-members")["data"]["size"], "5")
             for replicas in (0, 5):
                 self.resize(replicas)
             self.settle(load, 5)
@@ -60,6 +58,30 @@ class ReleasedTest(chart_fixture.ChartTest):
         self.upgrade("--wait")
         self.assertEqual(self.kubectl("get", "statefulsets,services,pvc", "-o", "name"), names)
         self.assertEqual([job.spec["serviceAccountName"] for job in self.jobs()], ["members"])
+        self.assertEqual(self.ctl("get", "k"), "k\nv\n")
+
+    def test_the_changelogs_steps_for_a_cluster_that_an_early_chart_founded(self):
+        """The last chart gives such a cluster a soft placement by itself, and keeps a second record of its size."""
+        def taints_policy():
+            pod = self.get("statefulset", "cairn")["spec"]["template"]["spec"]
+            return pod["topologySpreadConstraints"][0]["nodeTaintsPolicy"]
+
+        self.helm("install", "cairn", self.released, "--set=replicas=1", "--wait")
+        self.ctl("put", "k", "v")
+        self.kubectl("create", "configmap", "cairn-size", "--from-literal=size=1")
+        self.kubectl("patch", "configmap", "cairn-members", "--field-manager=helm", "--type=json",
+                     '--patch=[{"op": "remove", "path": "/data/keepsSoft"}]')
+        self.helm("upgrade", "cairn", self.released, "--reuse-values", "--wait")
+        self.assertEqual(taints_policy(), "Honor")
+        self.assertEqual(self.kubectl("get", "configmap", "cairn-members", "-o", "jsonpath={.data.keepsSoft}"), "true")
+
+        self.upgrade("--set=podAntiAffinityPreset=soft", "--wait")
+        self.assertEqual(taints_policy(), "Honor")
+        self.assertNotIn("keepsSoft", self.get("configmap", "cairn-members")["data"])
+        self.assertNotIn("cairn-size", run(self.program, "-n", self.namespace, "get", "hooks", "cairn"))
+        self.kubectl("delete", "configmap", "cairn-size")
+        self.upgrade("--set=podAntiAffinityPreset=", "--wait")
+        self.assertEqual(taints_policy(), "Ignore")
         self.assertEqual(self.ctl("get", "k"), "k\nv\n")
 
     def test_the_new_chart_runs_and_resizes_a_pinned_image(self):

@@ -32,7 +32,7 @@ if [ -e "$request" ]; then
   # The quorum may have returned since a forgotten request.
   if [ -n "$(find "$request" -mmin -10)" ]; then
     set -- "$@" --force-new-cluster
-    # A variable, because an image without this flag ignores it.
+    # Also for a sole member, whose volume may be an older copy.
     export ETCD_FORCE_NEW_CLUSTER_BUMP_AMOUNT="${ETCD_FORCE_NEW_CLUSTER_BUMP_AMOUNT:-1000000000000}"
     # cairnd would ignore the flag if its previous start had it too.
     rm -f /var/lib/cairn/data/forced

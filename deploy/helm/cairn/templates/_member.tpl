@@ -1,7 +1,6 @@
 {{- define "cairn.placement" -}}
-{{- $state := include "cairn.state" . | fromYaml }}
 {{- $selector := dict "matchLabels" (include "cairn.memberLabels" . | fromYaml) }}
-{{- $preset := .Values.podAntiAffinityPreset | default ($state.keepsSoft | ternary "soft" "") }}
+{{- $preset := .Values.podAntiAffinityPreset | default "" }}
 {{- $affinity := deepCopy (.Values.affinity | default dict) }}
 {{- if eq $preset "hard" }}
   {{- $key := "requiredDuringSchedulingIgnoredDuringExecution" }}
@@ -141,7 +140,7 @@ readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 2, time
 {{- end }}
 {{- end }}
 
-{{/* The new ones have a prefix, since extraVolumes may use any name that release 0.4.0 did not. */}}
+{{/* The name in the pod of a volume below /etc/cairn. It must not change, since extraVolumes may use any other. */}}
 {{- define "cairn.volumeName" -}}
 {{ get (dict "archive" "archive-key" "auth" "cairn-auth" "bundle" "cairn-bundle" "restore" "cairn-restore-key") . | default . }}
 {{- end }}

@@ -1,7 +1,4 @@
-{{/*
-`helm upgrade --reuse-values` takes the defaults from the previous chart, so each value that 0.4.0 lacks may be missing.
-This is for a switch that is on by default.
-*/}}
+{{/* For a switch that is on by default. Any value may be missing: `null` removes it, and --reuse-values adds no defaults. */}}
 {{- define "cairn.unlessFalse" }}{{ if ne (toString .) "false" }}true{{ end }}{{ end }}
 
 {{- define "cairn.name" -}}

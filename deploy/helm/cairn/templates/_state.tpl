@@ -4,7 +4,6 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
   set          the StatefulSet's spec
   size         the last number of replicas above 0
   pods, ready  how many member pods there are, and how many of them are ready
-  keepsSoft    release 0.4.0 has placed the pods, and they are not known to find a node each
   keepsIds     the members have run with fixed user IDs
   claims       one more than the highest ordinal whose claim may hold data
   unbound      the specs of the other claims, by name
@@ -28,10 +27,6 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
 {{- $namespace := .Release.Namespace }}
 {{- $members := (lookup "v1" "ConfigMap" $namespace (print $name "-members")).data | default dict }}
 {{- $recorded := ((lookup "v1" "ConfigMap" $namespace (print $name "-founded")).data).state }}
-{{- if not $members.size }}
-  {{- /* Release 0.4.0 kept the size and the first peer's URL there. */}}
-  {{- $members = merge $members ((lookup "v1" "ConfigMap" $namespace (print $name "-size")).data | default dict) }}
-{{- end }}
 {{- $set := (lookup "apps/v1" "StatefulSet" $namespace $name).spec | default dict }}
 {{- $list := lookup "v1" "PersistentVolumeClaim" $namespace "" }}
 {{- $claims := 0 }}
@@ -51,13 +46,11 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
 {{- $deadline := get $members "foundBefore" }}
 {{- $pods := 0 }}
 {{- $ready := 0 }}
-{{- $nodes := list }}
 {{- $neverStarted := false }}
 {{- range max $members.size $set.replicas $claims | min 15 | int | until }}
   {{- $pod := lookup "v1" "Pod" $namespace (printf "%s-%d" $name .) }}
   {{- if and $pod (not ($pod.metadata).deletionTimestamp) }}
     {{- $pods = add1 $pods }}
-    {{- $nodes = append $nodes $pod.spec.nodeName | compact }}
     {{- range $pod.status.conditions }}
       {{- if and (eq .type "Ready") (eq .status "True") }}{{ $ready = add1 $ready }}{{ end }}
     {{- end }}
@@ -85,8 +78,7 @@ What Kubernetes holds of this release, as YAML. Under `helm template` nothing is
   "size" (max $members.size $set.replicas)
   "pods" $pods
   "ready" $ready
-  "keepsSoft" (and (not (empty $members)) (ne (get $members "keepsSoft") "false") (lt (len (uniq $nodes)) (max 3 $members.size .Values.replicas | int)))
-  "keepsIds" (and (not (empty $members)) (not (empty $founded)) (ne (get $members "fixedIds") "false"))
+  "keepsIds" (and (not (empty $founded)) (eq (get $members "fixedIds") "true"))
   "claims" $claims
   "unbound" $unbound
   "etcdClaim" $etcdClaim

@@ -15,7 +15,7 @@
   {{- /* The Service, because an expansion deletes the StatefulSet. */}}
   {{- range (lookup "v1" "Service" .Release.Namespace "").items }}
     {{- $labels := .spec.selector | default dict }}
-    {{- $chart := dig "annotations" "cairn/chart" (eq (get $labels "app.kubernetes.io/name") "cairn" | ternary $.Chart.Name "") .metadata }}
+    {{- $chart := dig "annotations" "cairn/chart" "" .metadata }}
     {{- if and (hasSuffix "-peers" .metadata.name) (eq $chart $.Chart.Name) (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
       {{- fail (printf "the cluster is named %s, and under the name %s it would start empty: keep nameOverride and fullnameOverride" (trimSuffix "-peers" .metadata.name) $name) }}
     {{- end }}

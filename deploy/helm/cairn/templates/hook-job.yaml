@@ -63,7 +63,9 @@ template:
           {{- range list "members" "size" "stopped" "template" "restored" }}
           - {name: RECORDED_{{ upper . }}, valueFrom: {configMapKeyRef: {name: {{ $name }}-members, key: {{ . }}, optional: true}}}
           {{- end }}
+          {{- if not (include "cairn.state" . | fromYaml).online }}
           - {name: HOOK_SIZE, valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: size, optional: true}}}
+          {{- end }}
     {{- if $volumes }}
         volumeMounts:
           {{- range $volume, $_ := $volumes }}
@@ -88,7 +90,6 @@ template:
   (lt (int .Values.replicas) (int $state.size))
   (lt (int $state.ready) (int $state.size))
   (ne (get $state.members "template") (include "cairn.templateChecksum" .))
-  (regexMatch "^v?0\\.4\\." (toString .Values.image.tag))
   (and $password (ne $password (lookup "v1" "Secret" .Release.Namespace (print $name "-root-password") | dig "data" "password" ""))))) }}
 {{- $hook := dict
   "helm.sh/hook" (print (empty $needed | ternary "" "pre-upgrade,") "pre-rollback")

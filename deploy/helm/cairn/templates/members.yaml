@@ -24,15 +24,13 @@ data:
   firstPeer: {{ include "cairn.url" (list . 0 2380) }}
   template: {{ include "cairn.templateChecksum" . | quote }}
   persistent: {{ include "cairn.persistent" . | default "false" | quote }}
-  keepsSoft: {{ quote $state.keepsSoft }}
   fixedIds: {{ hasKey (include "cairn.podSecurityContext" . | fromJson) "runAsUser" | quote }}
-{{- if and .Values.replicas (or (not $state.online) (lookup "v1" "ConfigMap" .Release.Namespace (print (include "cairn.name" .) "-size"))) }}
+{{- if and .Values.replicas (not $state.online) }}
 ---
-# As a hook, it outlives replicas=0 in a rendered chart. A rollback to release 0.4.0 reads it too.
+# A rendered chart with replicas=0 cannot look up the size. This hook keeps it, so that the Job rejects a start with fewer pods.
 apiVersion: v1
 kind: ConfigMap
 {{ include "cairn.metadata" (list . "-size" (dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-weight" "1001")) }}
 data:
   size: {{ quote .Values.replicas }}
-  firstPeer: {{ include "cairn.url" (list . 0 2380) }}
 {{- end }}
