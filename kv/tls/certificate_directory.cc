@@ -2,6 +2,8 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
+#include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
@@ -12,6 +14,8 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <ranges>
+#include <set>
 
 #include "kv/tls/credentials.h"
 #include "kv/tls/names.h"
@@ -27,6 +31,7 @@ constexpr int kAuthorityDays = 3650;
 constexpr int kMaxDays = 36500;
 
 using PairsByName = std::vector<std::pair<std::string, KeyPair>>;
+using SerialsByName = std::map<std::string, std::set<std::string>>;
 
 // Returns 0 or an errno.
 int TryWrite(const std::string& path, const std::string& content, mode_t mode) {
@@ -107,14 +112,53 @@ class PairFiles {
     return text;
   }
 
-  [[nodiscard]] absl::Status Revoke(const std::vector<std::string>& certificates,
-                                    const KeyPair& authority) const {
-    // Of two revocations at once, one would be lost. A file system without locks has that risk.
-    const UniqueFd lock(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    ::flock(lock.get(), LOCK_EX);
+  [[nodiscard]] absl::Status Revoke(const std::set<std::string>& serials, const KeyPair& authority) const {
+    const UniqueFd lock = Lock();
     CAIRN_ASSIGN_OR_RETURN(const std::string before, ReadList());
-    CAIRN_ASSIGN_OR_RETURN(const std::string after, ExtendRevocationList(before, certificates, authority));
+    CAIRN_ASSIGN_OR_RETURN(const std::string after, ExtendRevocationList(before, serials, authority));
     return WriteWithMode(ListPath(), after, 0644);
+  }
+
+  [[nodiscard]] std::string RecordPath() const { return Stem("ca") + ".issued"; }
+
+  // Each line has a serial number in hexadecimal, a space and a name. Empty if there is no record.
+  [[nodiscard]] absl::StatusOr<SerialsByName> ReadRecord() const {
+    SerialsByName record;
+    std::error_code error;
+    if (!std::filesystem::exists(RecordPath(), error) && !error) return record;
+    CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadTlsFile(RecordPath()));
+    for (const absl::string_view line : absl::StrSplit(text, '\n', absl::SkipWhitespace())) {
+      const std::pair<std::string, std::string> fields =
+          absl::StrSplit(absl::StripSuffix(line, "\r"), absl::MaxSplits(' ', 1));
+      const auto& [serial, name] = fields;
+      if (serial.empty() || name.empty() || !std::ranges::all_of(serial, absl::ascii_isxdigit)) {
+        return absl::FailedPreconditionError(
+            RecordPath() + " is damaged: each line must have a hexadecimal serial number and a name");
+      }
+      record[name].insert(serial);
+    }
+    return record;
+  }
+
+  // Adds the certificates of `authority` that the record lacks, whichever program wrote them. A later copy
+  // of one is left out, so that revoking the copy's name does not reach back to it.
+  [[nodiscard]] absl::Status Record(const KeyPair& authority) const {
+    const UniqueFd lock = Lock();
+    CAIRN_ASSIGN_OR_RETURN(const SerialsByName before, ReadRecord());
+    CAIRN_ASSIGN_OR_RETURN(const auto texts, ReadCertificates({}));
+    const auto known = before | std::views::values | std::views::join | std::ranges::to<std::set>();
+    SerialsByName record = before;
+    for (const auto& [name, text] : texts) {
+      const std::string serial = SerialOf(text);
+      if (!known.contains(serial) && CheckPairName(name).ok() && CheckIssuedBy(text, authority).ok())
+        record[name].insert(serial);
+    }
+    if (record == before) return absl::OkStatus();
+    std::string lines;
+    for (const auto& [name, serials] : record) {
+      for (const std::string& serial : serials) lines += fmt::format("{} {}\n", serial, name);
+    }
+    return WriteWithMode(RecordPath(), lines, 0644);
   }
 
   // The text of every NAME.crt, by name. Those in `required` must be among them.
@@ -145,16 +189,25 @@ class PairFiles {
     return pair;
   }
 
-  [[nodiscard]] WrittenPaths Write(const PairsByName& pairs) const {
+  [[nodiscard]] WrittenPaths Write(const PairsByName& pairs, const KeyPair& authority) const {
+    CAIRN_RETURN_IF_ERROR(ReadRecord().status());  // No pair may be written that cannot be recorded.
     std::vector<std::string> written;
     for (const auto& [name, pair] : pairs) {
       CAIRN_RETURN_IF_ERROR(WriteKeyPair(Stem(name), pair));
       written.insert(written.end(), {Stem(name) + ".crt", Stem(name) + ".key"});
     }
+    CAIRN_RETURN_IF_ERROR(Record(authority));
     return written;
   }
 
  private:
+  // Of two changes to a file at once, one would be lost. A file system without locks has that risk.
+  [[nodiscard]] UniqueFd Lock() const {
+    UniqueFd lock(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    ::flock(lock.get(), LOCK_EX);
+    return lock;
+  }
+
   const std::string directory_;
 };
 
@@ -203,7 +256,7 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
     missing.emplace_back(name, std::move(pair));
   }
   CAIRN_ASSIGN_OR_RETURN(const std::string list, files.ReadList());
-  CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> written, files.Write(missing));
+  CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> written, files.Write(missing, authority));
   if (!list.empty()) return written;
   CAIRN_RETURN_IF_ERROR(files.Revoke({}, authority));
   written.push_back(files.ListPath());
@@ -230,22 +283,37 @@ WrittenPaths WriteUserCertificate(const std::string& directory, const std::strin
   const CertificateRequest request{
       .common_name = user, .use = CertificateRequest::Use::kClient, .hosts = hosts, .days = days};
   CAIRN_ASSIGN_OR_RETURN(const KeyPair pair, files.Issue(request, authority));
-  return files.Write({{user, pair}});
+  return files.Write({{user, pair}}, authority);
 }
 
-WrittenPaths RevokeCertificates(const std::string& directory, const std::vector<std::string>& names) {
+absl::StatusOr<Revoked> RevokeCertificates(const std::string& directory,
+                                           const std::vector<std::string>& names, RevocationScope scope) {
   CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, kAuthorityDays));
   const PairFiles files(directory);
   CAIRN_ASSIGN_OR_RETURN(const KeyPair authority, files.ReadAuthority());
-  CAIRN_ASSIGN_OR_RETURN(const auto texts, files.ReadCertificates(names));
-  std::vector<std::string> certificates;
+  CAIRN_ASSIGN_OR_RETURN(const auto texts, files.ReadCertificates({}));
+  CAIRN_ASSIGN_OR_RETURN(SerialsByName record, files.ReadRecord());
+  std::set<std::string> all;
   for (const std::string& name : names) {
-    certificates.push_back(texts.at(name));
-    CAIRN_RETURN_IF_ERROR(
-        Annotate(ExtendRevocationList("", {texts.at(name)}, authority).status(), files.Stem(name) + ".crt"));
+    CAIRN_RETURN_IF_ERROR(CheckPairName(name));
+    const std::string path = files.Stem(name) + ".crt";
+    const auto present = texts.find(name);
+    std::set<std::string>& serials = record[name];
+    if (present != texts.end()) {
+      CAIRN_RETURN_IF_ERROR(Annotate(CheckIssuedBy(present->second, authority), path));
+      serials.insert(SerialOf(present->second));
+      if (scope == RevocationScope::kReplaced) serials.erase(SerialOf(present->second));
+    }
+    if (serials.empty()) {
+      return absl::InvalidArgumentError(fmt::format(
+          "{} {}, and {} lists no earlier certificate of that name; to revoke a copy of one, put it into the "
+          "directory and give its name",
+          path, present == texts.end() ? "does not exist" : "is to stay valid", files.RecordPath()));
+    }
+    all.insert(serials.begin(), serials.end());
   }
-  CAIRN_RETURN_IF_ERROR(files.Revoke(certificates, authority));
-  return std::vector{files.ListPath()};
+  CAIRN_RETURN_IF_ERROR(files.Revoke(all, authority));
+  return Revoked{.list_path = files.ListPath(), .certificates = all.size()};
 }
 
 WrittenPaths RenewCertificates(const std::string& directory, const std::vector<std::string>& names,
@@ -278,6 +346,7 @@ WrittenPaths RenewCertificates(const std::string& directory, const std::vector<s
     renewed[old] = *text;
   }
 
+  CAIRN_RETURN_IF_ERROR(files.Record(authority));
   std::vector<std::string> written;
   for (const auto& [name, old] : texts) {
     const auto text = renewed.find(old);

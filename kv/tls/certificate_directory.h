@@ -2,6 +2,8 @@
 
 #include <absl/status/statusor.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,8 +11,9 @@
 #include "kv/tls/issue.h"
 
 // The directory that `cairnctl cert` manages: pairs NAME.crt and NAME.key, of which `ca` signs the others,
-// and its revocation list ca.crl.
-// Each function returns the paths that it wrote, and writes nothing if an argument is invalid.
+// its revocation list ca.crl, and ca.issued, which keeps the serial number of each certificate for the day
+// that its files are gone. Each function returns the paths that it wrote, apart from ca.issued, and writes
+// nothing if an argument is invalid.
 namespace cairn::kv::tls {
 
 using WrittenPaths = absl::StatusOr<std::vector<std::string>>;
@@ -27,8 +30,14 @@ WrittenPaths WriteClusterCertificates(const std::string& directory, const std::v
 WrittenPaths WriteUserCertificate(const std::string& directory, const std::string& user,
                                   const std::vector<std::string>& hosts, int days);
 
-// Adds the named certificates to the revocation list. Their files stay.
-WrittenPaths RevokeCertificates(const std::string& directory, const std::vector<std::string>& names);
+enum class RevocationScope : std::uint8_t { kAll, kReplaced };  // kReplaced spares the present NAME.crt.
+struct Revoked {
+  std::string list_path;
+  std::size_t certificates = 0;  // Includes those that were on the list already.
+};
+// Adds the certificates that have had these names to the revocation list. Their files stay.
+absl::StatusOr<Revoked> RevokeCertificates(const std::string& directory,
+                                           const std::vector<std::string>& names, RevocationScope scope);
 
 // Replaces the named certificates and their copies, or without names all that the CA issued and has not
 // revoked. Keys stay. The CA itself is renewed only by name, and for at least ten years.

@@ -6,6 +6,8 @@
 #include <openssl/err.h>
 
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <set>
 
 #include "kv/tls/path.h"
@@ -113,14 +115,24 @@ absl::StatusOr<Certificates> ParseIssuedLeaf(std::string_view pem, const Signer&
   return absl::NotFoundError("it is not a member or client certificate of this CA");
 }
 
-bool AddRevocation(X509_CRL& list, X509& certificate, ASN1_TIME& now) {
-  X509_REVOKED* listed = nullptr;
-  if (X509_CRL_get0_by_serial(&list, &listed, X509_get0_serialNumber(&certificate)) != 0) return true;
+using Entries = std::map<std::string, Owned<X509_REVOKED>>;  // By the bytes of the serial number.
+
+bool AddEntry(Owned<X509_REVOKED> entry, Entries& entries) {
+  if (entry == nullptr) return false;
+  std::string serial(BytesOf(X509_REVOKED_get0_serialNumber(entry.get())));
+  entries.try_emplace(std::move(serial), std::move(entry));
+  return true;
+}
+
+// Null if it fails.
+Owned<X509_REVOKED> NewEntry(const std::string& serial, ASN1_TIME& now) {
+  const std::unique_ptr<ASN1_INTEGER, decltype(&ASN1_INTEGER_free)> number(
+      s2i_ASN1_INTEGER(nullptr, ("0x" + serial).c_str()), &ASN1_INTEGER_free);
   Owned<X509_REVOKED> entry(X509_REVOKED_new());
-  return entry != nullptr &&
-         X509_REVOKED_set_serialNumber(entry.get(), X509_get_serialNumber(&certificate)) == 1 &&
-         X509_REVOKED_set_revocationDate(entry.get(), &now) == 1 &&
-         X509_CRL_add0_revoked(&list, entry.release()) == 1;
+  const bool made = number != nullptr && entry != nullptr &&
+                    X509_REVOKED_set_serialNumber(entry.get(), number.get()) == 1 &&
+                    X509_REVOKED_set_revocationDate(entry.get(), &now) == 1;
+  return made ? std::move(entry) : nullptr;
 }
 
 // A copy of `old` with new dates, signed by `signer`. Only a CA gets a new serial number: a revocation list
@@ -195,34 +207,49 @@ absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days) {
   return ToPem(signer.all);
 }
 
-absl::StatusOr<std::string> ExtendRevocationList(std::string_view lists,
-                                                 const std::vector<std::string>& certificates,
+absl::Status CheckIssuedBy(std::string_view pem, const KeyPair& authority) {
+  CAIRN_ASSIGN_OR_RETURN(const Signer signer, SignerOf(authority));
+  const absl::Status issued = ParseIssuedLeaf(pem, signer).status();
+  return issued.ok() ? issued : absl::InvalidArgumentError(issued.message());
+}
+
+std::string SerialOf(std::string_view pem) {
+  const absl::StatusOr<Certificates> chain = ParseCertificates(pem);
+  if (!chain.ok()) return "";
+  return absl::BytesToHexString(std::string(BytesOf(X509_get0_serialNumber(chain->front().get()))));
+}
+
+absl::StatusOr<std::string> ExtendRevocationList(std::string_view lists, const std::set<std::string>& serials,
                                                  const KeyPair& authority) {
   CAIRN_ASSIGN_OR_RETURN(const Signer signer, SignerOf(authority));
   const X509_NAME* const issuer = X509_get_subject_name(signer.certificate);
-  std::vector<Owned<X509_CRL>> all;
+  std::vector<Owned<X509_CRL>> before;
   if (!lists.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(all, ParseRevocationLists(lists));
+    CAIRN_ASSIGN_OR_RETURN(before, ParseRevocationLists(lists));
   }
-  auto own = std::ranges::find(all, DerOf(issuer),
-                               [](const auto& each) { return DerOf(X509_CRL_get_issuer(each.get())); });
-  if (own == all.end()) own = all.emplace(all.begin(), X509_CRL_new());
-  X509_CRL* const list = own->get();
+  const Owned<X509_CRL> list(X509_CRL_new());
   const Owned<ASN1_TIME> now(X509_gmtime_adj(nullptr, -kClockSkewSeconds));
   // Nothing renews the list, so it lasts as long as its CA.
-  bool made = list != nullptr && now != nullptr && X509_CRL_set_version(list, X509_CRL_VERSION_2) == 1 &&
-              X509_CRL_set_issuer_name(list, issuer) == 1 && X509_CRL_set1_lastUpdate(list, now.get()) == 1 &&
-              X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(signer.certificate)) == 1;
-  for (const std::string& pem : certificates) {
-    const absl::StatusOr<Certificates> chain = ParseIssuedLeaf(pem, signer);
-    if (!chain.ok()) return absl::InvalidArgumentError(chain.status().message());
-    made = made && AddRevocation(*list, *chain->front(), *now);
+  bool made = list != nullptr && now != nullptr &&
+              X509_CRL_set_version(list.get(), X509_CRL_VERSION_2) == 1 &&
+              X509_CRL_set_issuer_name(list.get(), issuer) == 1 &&
+              X509_CRL_set1_lastUpdate(list.get(), now.get()) == 1 &&
+              X509_CRL_set1_nextUpdate(list.get(), X509_get0_notAfter(signer.certificate)) == 1;
+  // etcd reads only the first list of a file, so that one also gets the entries of an earlier CA.
+  Entries entries;
+  std::string of_others;
+  for (const Owned<X509_CRL>& each : before) {
+    const STACK_OF(X509_REVOKED)* const old = X509_CRL_get_REVOKED(each.get());
+    for (int i = 0; made && i < sk_X509_REVOKED_num(old); ++i)
+      made = AddEntry(Owned<X509_REVOKED>(X509_REVOKED_dup(sk_X509_REVOKED_value(old, i))), entries);
+    if (DerOf(X509_CRL_get_issuer(each.get())) != DerOf(issuer)) of_others += ToDer(*each);
   }
-  if (!made || X509_CRL_sort(list) != 1 || X509_CRL_sign(list, signer.key.get(), nullptr) <= 0)
+  for (const std::string& serial : serials) made = made && AddEntry(NewEntry(serial, *now), entries);
+  for (auto& [serial, entry] : entries)
+    made = made && X509_CRL_add0_revoked(list.get(), entry.release()) == 1;
+  if (!made || X509_CRL_sort(list.get()) != 1 || X509_CRL_sign(list.get(), signer.key.get(), nullptr) <= 0)
     return absl::InternalError("cannot sign the revocation list: " + TakeOpenSslError());
-  std::string text;
-  for (const Owned<X509_CRL>& each : all) text += ToPem(*each);
-  return text;
+  return ToDer(*list) + of_others;
 }
 
 }  // namespace cairn::kv::tls

@@ -3,6 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,11 +33,15 @@ absl::StatusOr<std::string> RenewCertificate(std::string_view pem, const KeyPair
 // Reissues the CA's own certificate in the same way. Certificates that it issued stay valid.
 absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days);
 
-// Returns the revocation lists `lists`, which may be empty, with the certificates added to that of
-// `authority`. All are PEM text. InvalidArgument unless each certificate is a leaf issued by a CA in
-// `authority`.
-absl::StatusOr<std::string> ExtendRevocationList(std::string_view lists,
-                                                 const std::vector<std::string>& certificates,
+// InvalidArgument unless the certificate is a leaf issued by a CA in `authority`.
+absl::Status CheckIssuedBy(std::string_view pem, const KeyPair& authority);
+// The serial number of the first certificate, in hexadecimal. Empty if there is none.
+std::string SerialOf(std::string_view pem);
+
+// Returns a revocation list of `authority` with these hexadecimal serial numbers and all entries of `lists`,
+// which may be empty. The lists of other issuers follow it. All are in DER form, because etcd reads no other
+// from version 3.6 on.
+absl::StatusOr<std::string> ExtendRevocationList(std::string_view lists, const std::set<std::string>& serials,
                                                  const KeyPair& authority);
 
 }  // namespace cairn::kv::tls

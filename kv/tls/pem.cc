@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
@@ -94,7 +95,7 @@ template <typename Write>
 std::string WriteToString(const Write& write) {
   const Owned<BIO> output(BIO_new(BIO_s_mem()));
   const bool written = output != nullptr && write(output.get()) == 1;
-  CAIRN_ASSERT(written, "writing PEM to memory: {}", TakeOpenSslError());
+  CAIRN_ASSERT(written, "writing to memory: {}", TakeOpenSslError());
   char* data = nullptr;
   const auto size = static_cast<std::size_t>(BIO_get_mem_data(output.get(), &data));
   return {data, size};
@@ -160,18 +161,30 @@ absl::StatusOr<Owned<EVP_PKEY>> ParsePrivateKey(std::string_view pem) {
 }
 
 absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_view pem_or_der) {
-  std::vector<Owned<X509_CRL>> lists;
-  std::string_view rest = pem_or_der;
-  while (Owned<X509_CRL> list = TakeDer(rest, &d2i_X509_CRL)) lists.push_back(std::move(list));
-  const bool only_space_left = rest.find_first_not_of(" \t\r\n") == std::string_view::npos;
-  if (!lists.empty() && only_space_left) return lists;
-  const PemText text = SplitPem(rest);
+  constexpr std::string_view kListEnd = "-----END X509 CRL-----";
+  constexpr std::string_view kSpace = " \t\r\n";
+  constexpr char kObjectIdTag = V_ASN1_OBJECT;  // Every list in DER form has this byte, and text does not.
   absl::Status damaged = absl::InvalidArgumentError("a revocation list is truncated or damaged");
-  if (!lists.empty() || text.damaged > 0) return damaged;
-  for (const PemBlock& block : text.blocks) {
-    if (block.label != "X509 CRL") continue;
-    std::string_view der = block.der;
-    if (lists.emplace_back(TakeDer(der, &d2i_X509_CRL)) == nullptr) return damaged;
+  std::vector<Owned<X509_CRL>> lists;
+  bool follows_der = false;
+  for (std::string_view rest = pem_or_der; rest.find_first_not_of(kSpace) != std::string_view::npos;) {
+    rest.remove_prefix(rest.find_first_not_of(kSpace));
+    if (Owned<X509_CRL> list = TakeDer(rest, &d2i_X509_CRL)) {
+      lists.push_back(std::move(list));
+      follows_der = true;
+      continue;
+    }
+    const std::size_t end = rest.find(kListEnd);
+    if (std::exchange(follows_der, false) && end == std::string_view::npos) return damaged;
+    const std::string_view pem = end == std::string_view::npos ? rest : rest.substr(0, end + kListEnd.size());
+    const PemText text = SplitPem(pem);
+    if (text.damaged > 0 || pem.contains(kObjectIdTag)) return damaged;
+    for (const PemBlock& block : text.blocks) {
+      if (block.label != "X509 CRL") continue;
+      std::string_view der = block.der;
+      if (lists.emplace_back(TakeDer(der, &d2i_X509_CRL)) == nullptr) return damaged;
+    }
+    rest.remove_prefix(pem.size());
   }
   if (lists.empty()) return absl::InvalidArgumentError("no revocation list in PEM or DER form");
   return lists;
@@ -181,8 +194,8 @@ std::string ToPem(const X509& certificate) {
   return WriteToString([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
 }
 
-std::string ToPem(const X509_CRL& list) {
-  return WriteToString([&](BIO* out) { return PEM_write_bio_X509_CRL(out, &list); });
+std::string ToDer(const X509_CRL& list) {
+  return WriteToString([&](BIO* out) { return i2d_X509_CRL_bio(out, &list); });
 }
 
 std::string ToPem(const Certificates& certificates) {

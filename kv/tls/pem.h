@@ -39,12 +39,13 @@ Owned<X509> ParseDerCertificate(std::string_view der);
 // Each returns at least one item, or InvalidArgument.
 absl::StatusOr<Certificates> ParseCertificates(std::string_view pem);
 absl::StatusOr<Owned<EVP_PKEY>> ParsePrivateKey(std::string_view pem);
-// A damaged block is an error here, since skipping it would lose revocations.
+// Lists in both forms may follow each other. Damage is an error here, since skipping it would lose
+// revocations.
 absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_view pem_or_der);
 
 std::string ToPem(const X509& certificate);
 std::string ToPem(const Certificates& certificates);
 std::string ToPem(const EVP_PKEY& private_key);
-std::string ToPem(const X509_CRL& list);
+std::string ToDer(const X509_CRL& list);
 
 }  // namespace cairn::kv::tls

@@ -65,6 +65,7 @@ class CertTest(unittest.TestCase):
     def test_writes_only_what_is_missing(self):
         self.assertIn("root.crt identifies the user root", self.init("--hosts", "a,b").stderr)
         first = self.files()
+        self.assertIn(b" root\n", first.pop("ca.issued"))
         self.assertEqual(set(first), {"ca.crl"} | {stem + end for stem in ("ca", "root", "a", "b") for end in (".crt", ".key")})
         self.assertEqual({path.stat().st_mode & 0o777 for path in self.directory.glob("certs/*.key")}, {0o600})
         self.assertEqual(self.init("--hosts", "b,c").stdout, "Wrote certs/c.crt\nWrote certs/c.key\n")

@@ -50,7 +50,7 @@ constexpr Usage kCertInitUsage = {
         "identifies the user root, who may do everything; give applications certificates from `cert issue`.\n"
         "A host's certificate serves its client and peer ports, and is valid for localhost too.\n"
         "Nothing is overwritten: a CA that is in the directory signs what is missing.\n"
-        "ca.crl is the empty list for `cert revoke`. Members do not need ca.key.",
+        "ca.crl is the empty list for `cert revoke`. Members need neither ca.key nor ca.issued.",
     .examples =
         "cairnctl cert init --hosts n1.example,n2.example,n3.example\n"
         "cairnctl cert init --hosts n4.example --days 90   one more member, signed by the same CA",
@@ -152,25 +152,40 @@ constexpr Usage kCertRevokeUsage = {
     .arguments = "<name>...",
     .summary = "Adds certificates to the CA's revocation list",
     .details =
-        "Adds each NAME.crt to ca.crl in the directory. A member rejects the certificate, and closes its\n"
-        "connections, once the list is at its --client-crl-file and --peer-crl-file. For a new pair with "
-        "the\n"
-        "same name, remove NAME.crt and NAME.key afterwards, and issue it again.",
-    .examples = "cairnctl cert revoke web",
+        "Adds every certificate that has had the name to ca.crl in the directory, also those whose files "
+        "were\n"
+        "deleted: ca.issued keeps their serial numbers. A member rejects them, and closes their "
+        "connections,\n"
+        "once the list is at its --client-crl-file and --peer-crl-file. The list is in DER form.\n"
+        "For a new pair with the same name, remove NAME.crt and NAME.key, and issue it again.",
+    .examples =
+        "cairnctl cert revoke web\n"
+        "cairnctl cert revoke web --keep-current   after the application has got its new pair",
 };
 
 struct CertRevokeFlags {
   std::string directory = CertFlags().directory;
+  bool keep_current = false;
 
-  void AddTo(FlagSet& flags) { flags.Add("dir", &directory, "the directory of the CA and the certificates"); }
+  void AddTo(FlagSet& flags) {
+    flags.Add("dir", &directory, "the directory of the CA and the certificates")
+        .Add("keep-current", &keep_current, "revoke only the certificates that NAME.crt has replaced");
+  }
 };
 
 absl::Status RunCertRevoke(CommandContext& context, const Arguments& arguments,
                            const CertRevokeFlags& flags) {
+  using enum kv::tls::RevocationScope;
   if (arguments.empty()) return BadArguments("cert revoke needs the name of a certificate");
-  return PrintCertificates(
-      context, flags.directory, kv::tls::RevokeCertificates(flags.directory, arguments),
-      "Copy it to --client-crl-file and --peer-crl-file of every member; until then nothing is revoked.\n");
+  const absl::StatusOr<kv::tls::Revoked> revoked =
+      kv::tls::RevokeCertificates(flags.directory, arguments, flags.keep_current ? kReplaced : kAll);
+  if (!revoked.ok()) return PrintCertificates(context, flags.directory, revoked.status(), "");
+  return PrintCertificates(context, flags.directory, std::vector{revoked->list_path},
+                           fmt::format("It lists {} certificate{} of {}.\n"
+                                       "Copy it to --client-crl-file and --peer-crl-file of every member; "
+                                       "until then nothing is revoked.\n",
+                                       revoked->certificates, revoked->certificates == 1 ? "" : "s",
+                                       arguments.size() == 1 ? "this name" : "these names"));
 }
 
 }  // namespace
