@@ -61,8 +61,13 @@ class ClientTlsFiles {
       return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(auto identity, LoadClientIdentity(options_));
     CAIRN_ASSIGN_OR_RETURN(auto authorities, LoadAuthorities(options_));
-    contents_ = {.identity = std::move(identity), .authorities = std::move(authorities)};
-    times_ = times;
+    // Files outside their dates would fail every handshake. The next call reads them again, since they may
+    // have become valid.
+    const bool identity_waits = IsCurrent(contents_.identity) && !IsCurrent(identity);
+    const bool authorities_wait = IsCurrent(contents_.authorities) && !IsCurrent(authorities);
+    if (!identity_waits) contents_.identity = std::move(identity);
+    if (!authorities_wait) contents_.authorities = std::move(authorities);
+    if (!identity_waits && !authorities_wait) times_ = times;
     return absl::OkStatus();
   }
 
@@ -89,6 +94,13 @@ class ClientTlsFiles {
  private:
   using Time = std::filesystem::file_time_type;
   using Times = std::array<std::optional<Time>, 3>;
+
+  static bool IsCurrent(const std::shared_ptr<const tls::Identity>& identity) {
+    return identity != nullptr && !tls::CheckDates(*identity->chain.front());
+  }
+  static bool IsCurrent(const std::shared_ptr<const tls::TrustStore>& authorities) {
+    return authorities != nullptr && authorities->HasValidDates();
+  }
 
   // Nothing unless `path` is empty or a regular file.
   static std::optional<Time> TimeOf(const std::string& path) {

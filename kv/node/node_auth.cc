@@ -64,9 +64,8 @@ void NodeAuth::Step(const KvDatabase& database) {
         "--peer-trusted-ca-file and https:// peer URLs");
   } else if (enabled && clients_pass_as_peers_) {
     LogWarning(
-        "clients and peers share a CA, so a client's certificate that is also valid for a server opens the "
-        "peer port and can bypass authentication: set --peer-cert-allowed-cn, or give the peers their own "
-        "CA");
+        "clients and peers share a CA, so a client's certificate that resembles a member's opens the peer "
+        "port and can bypass authentication: set --peer-cert-allowed-cn, or give the peers their own CA");
   }
 }
 

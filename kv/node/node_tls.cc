@@ -161,6 +161,12 @@ bool Reload(tls::CredentialsSource* source) {
   }
   if (!changed.value_or(false)) return false;
   LogInfo("reloaded the TLS files", {{"port", source->port()}});
+  if (source->keeps_revocations()) {
+    LogWarning(
+        "the new file lacks the revocation list of a CA that is still trusted; that list stays in force only "
+        "until a restart, so append it to the file",
+        {{"port", source->port()}, {"file", source->current()->policy().crl_file}});
+  }
   WarnOfExpiry(source);
   return true;
 }

@@ -8,5 +8,6 @@ cairn_library(cairn_tls_dial
   PCH none)
 
 cairn_library(cairn_tls
-  SOURCES address_lookup.cc certificate_directory.cc credentials.cc issue.cc session_tickets.cc source.cc
+  SOURCES address_lookup.cc certificate_directory.cc credentials.cc issue.cc kept_revocations.cc session_tickets.cc
+          source.cc
   DEPS cairn_tls_verify absl::synchronization resolv)

@@ -118,9 +118,9 @@ absl::StatusOr<FileContents> ReadPolicyFiles(const Policy& policy) {
   return files;
 }
 
-absl::StatusOr<std::shared_ptr<const Credentials>> Credentials::Parse(const Policy& policy,
-                                                                      const FileContents& files) {
-  std::shared_ptr<Credentials> credentials(new Credentials(policy));
+absl::StatusOr<std::shared_ptr<const Credentials>> Credentials::Parse(
+    const Policy& policy, const FileContents& files, const std::set<std::string>& member_hosts) {
+  std::shared_ptr<Credentials> credentials(new Credentials(policy, member_hosts));
   CAIRN_ASSIGN_OR_RETURN(credentials->context_, MakeServerContext(policy));
   CAIRN_RETURN_IF_ERROR(credentials->LoadIdentities(files));
   CAIRN_RETURN_IF_ERROR(credentials->LoadTrust(files));
@@ -169,6 +169,12 @@ absl::Status Credentials::CheckOwnDates() const {
       return absl::FailedPreconditionError(fmt::format("{}: its {}", path, dates->reason));
   }
   return absl::OkStatus();
+}
+
+absl::Status Credentials::CheckAuthorityDates() const {
+  if (!trust_ || trust_->HasValidDates()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("{}: each of its CAs has expired or is not yet valid", policy_.ca_file));
 }
 
 absl::Status Credentials::LoadIdentities(const FileContents& files) {
@@ -255,10 +261,27 @@ std::optional<PathRejection> Credentials::CheckIsMember(const X509& leaf) const 
   const bool lacks_name =
       has_member_name() && CommonNameOf(leaf) != kMemberCommonName && X509_issuer_name_cmp(&leaf, &own) == 0;
   const bool lacks_purpose = AllowsPurpose(own, Purpose::kServer) && !AllowsPurpose(leaf, Purpose::kServer);
-  if (!lacks_name && !lacks_purpose) return std::nullopt;
+  const bool is_client = lacks_name || lacks_purpose;
+  if (!is_client && !LacksMemberHost(leaf)) return std::nullopt;
   return PathRejection{
       .error = X509_V_ERR_CERT_REJECTED,
-      .reason = "it is a client's; if a member uses it, list the members' names in --peer-cert-allowed-cn"};
+      .reason = fmt::format("{}; if a member uses it, list the members' names in --peer-cert-allowed-cn",
+                            is_client ? "it is a client's" : "it is valid for no member's host")};
+}
+
+// A member that dials with the certificate that it serves has its peer URL's host in it, whatever proxy is in
+// between, since otherwise nobody could dial that member.
+bool Credentials::LacksMemberHost(const X509& leaf) const {
+  const X509& own = *outbound_chain_.front();
+  const auto names_member = [this](const X509& certificate) {
+    return std::ranges::any_of(member_hosts_,
+                               [&](const std::string& host) { return IsValidForHost(certificate, host); });
+  };
+  const std::string name = CommonNameOf(leaf);
+  if (member_hosts_.empty() || (!name.empty() && name == CommonNameOf(own)) || names_member(leaf))
+    return false;
+  // A separate certificate for dialling need not name that host. This member's own shows what to expect.
+  return names_member(own) || (!AlternativeNamesOf(own).has_hosts() && AlternativeNamesOf(leaf).has_hosts());
 }
 
 absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::string& host,

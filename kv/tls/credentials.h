@@ -62,9 +62,10 @@ struct Expiry {
 // One consistent version of a policy's certificates, keys and revocation lists. Immutable; thread-safe.
 class Credentials {
  public:
-  // InvalidArgument names the file and what is wrong with it.
-  static absl::StatusOr<std::shared_ptr<const Credentials>> Parse(const Policy& policy,
-                                                                  const FileContents& files);
+  // InvalidArgument names the file and what is wrong with it. For `member_hosts`, see
+  // CredentialsSource::SetMemberHosts().
+  static absl::StatusOr<std::shared_ptr<const Credentials>> Parse(
+      const Policy& policy, const FileContents& files, const std::set<std::string>& member_hosts = {});
 
   // The server side of a new connection; null if memory is short. `state` and this object must outlive the
   // handshake.
@@ -81,11 +82,14 @@ class Credentials {
   [[nodiscard]] const std::map<std::string, Expiry>& expiries() const { return expiries_; }  // By path.
   // FailedPrecondition if a certificate that it presents is not valid yet, or has expired.
   [[nodiscard]] absl::Status CheckOwnDates() const;
+  // FailedPrecondition if that holds for every CA in the CA file.
+  [[nodiscard]] absl::Status CheckAuthorityDates() const;
   // How many PEM blocks were skipped, by path; only files that have some.
   [[nodiscard]] const std::map<std::string, int>& damaged_blocks() const { return damaged_blocks_; }
 
  private:
-  explicit Credentials(Policy policy) : policy_(std::move(policy)) {}
+  Credentials(Policy policy, std::set<std::string> member_hosts)
+      : policy_(std::move(policy)), member_hosts_(std::move(member_hosts)) {}
 
   absl::Status RecordFile(const std::string& path, std::string_view pem, const Certificates& certificates);
   absl::StatusOr<Identity> LoadIdentity(const FileContents& files, const std::string& certificate_file,
@@ -100,9 +104,11 @@ class Credentials {
                                                              const Path& path) const;
   [[nodiscard]] std::optional<PathRejection> CheckAllowedNames(const X509& leaf) const;
   [[nodiscard]] std::optional<PathRejection> CheckIsMember(const X509& leaf) const;
+  [[nodiscard]] bool LacksMemberHost(const X509& leaf) const;
   static int VerifyInHandshake(X509_STORE_CTX* chain, void* credentials);
 
   const Policy policy_;
+  const std::set<std::string> member_hosts_;
   Owned<SSL_CTX> context_;
   std::optional<TrustStore> trust_;  // Loaded from the CA file, if any.
   Revocations revocations_;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/tls/kept_revocations.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::tls {
@@ -9,8 +10,10 @@ namespace {
 
 // At startup a damaged block is skipped, as in etcd. New damage is rejected as a probable partial write.
 absl::StatusOr<std::shared_ptr<const Credentials>> ParseReloaded(const Credentials& before,
-                                                                 const FileContents& files) {
-  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> next, Credentials::Parse(before.policy(), files));
+                                                                 const FileContents& files,
+                                                                 const std::set<std::string>& member_hosts) {
+  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> next,
+                         Credentials::Parse(before.policy(), files, member_hosts));
   for (const auto& [path, count] : next->damaged_blocks()) {
     const auto known = before.damaged_blocks().find(path);
     if (known == before.damaged_blocks().end() || count > known->second)
@@ -43,34 +46,49 @@ absl::StatusOr<bool> CredentialsSource::Reload() {
   if (is_new) {
     last_tried_ = last_read_;
     absl::StatusOr<std::shared_ptr<const Credentials>> parsed =
-        last_read_.ok() ? ParseReloaded(*before, *last_read_) : last_read_.status();
+        last_read_.ok() ? ParseReloaded(*before, *last_read_, member_hosts_) : last_read_.status();
     reload_failing_ = !parsed.ok();
     waiting_ = parsed.value_or(nullptr);
     if (!parsed.ok()) return parsed.status();
   }
   if (waiting_ == nullptr) return false;
-  const absl::Status dates = before->CheckOwnDates().ok() ? waiting_->CheckOwnDates() : absl::OkStatus();
+  const absl::Status authorities =
+      before->CheckAuthorityDates().ok() ? waiting_->CheckAuthorityDates() : absl::OkStatus();
+  absl::Status dates = before->CheckOwnDates().ok() ? waiting_->CheckOwnDates() : absl::OkStatus();
+  dates.Update(authorities);
   reload_failing_ = !dates.ok();
-  if (!dates.ok()) return is_new ? absl::StatusOr<bool>(dates) : ReloadTrust(*before);
-  in_force_ = *last_tried_;
-  const absl::MutexLock lock(&mu_);
-  current_ = std::exchange(waiting_, nullptr);
+  if (!dates.ok()) return is_new ? absl::StatusOr<bool>(dates) : ReloadTrust(*before, authorities.ok());
+  FileContents files = WithKeptRevocations(before->policy(), in_force_, *last_tried_);
+  keeps_revocations_ = files != *last_tried_;
+  CAIRN_RETURN_IF_ERROR(Install(*before, std::move(files)));
+  waiting_ = nullptr;
   return true;
 }
 
 // A certificate that waits for its dates must not delay a revocation.
-bool CredentialsSource::ReloadTrust(const Credentials& before) {
+bool CredentialsSource::ReloadTrust(const Credentials& before, bool takes_authorities) {
+  const Policy& policy = before.policy();
   FileContents files = in_force_;
-  for (const std::string& path : {before.policy().ca_file, before.policy().crl_file}) {
-    if (!path.empty()) files[path] = last_tried_->at(path);
-  }
-  if (files == in_force_) return false;
-  absl::StatusOr<std::shared_ptr<const Credentials>> next = ParseReloaded(before, files);
-  if (!next.ok()) return false;  // One file has both the CAs and the certificate.
+  if (!policy.crl_file.empty()) files[policy.crl_file] = last_tried_->at(policy.crl_file);
+  if (!policy.ca_file.empty() && takes_authorities) files[policy.ca_file] = last_tried_->at(policy.ca_file);
+  files = WithKeptRevocations(policy, in_force_, std::move(files));
+  // It fails if one file has both the CAs and the certificate.
+  return files != in_force_ && Install(before, std::move(files)).ok();
+}
+
+absl::Status CredentialsSource::SetMemberHosts(const std::set<std::string>& hosts) {
+  if (hosts == member_hosts_) return absl::OkStatus();
+  member_hosts_ = hosts;
+  return Install(*current(), in_force_);
+}
+
+absl::Status CredentialsSource::Install(const Credentials& before, FileContents files) {
+  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> next,
+                         ParseReloaded(before, files, member_hosts_));
   in_force_ = std::move(files);
   const absl::MutexLock lock(&mu_);
-  current_ = *std::move(next);
-  return true;
+  current_ = std::move(next);
+  return absl::OkStatus();
 }
 
 void CredentialsSource::RecordFailure(std::string peer, std::string_view cause,

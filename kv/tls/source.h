@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "kv/tls/credentials.h"
@@ -21,7 +22,7 @@ struct HandshakeFailure {
 };
 
 // Holds the current credentials of the client or peer port, reloads them, and counts handshake failures.
-// Thread-safe, except that calls to Reload() must not overlap.
+// Thread-safe, except that calls to Reload() and SetMemberHosts() must not overlap.
 class CredentialsSource {
  public:
   static constexpr int kReportsPerWindow = 10;
@@ -36,9 +37,17 @@ class CredentialsSource {
 
   // Loads changed files once two consecutive calls have read the same contents, so that a writer can finish.
   // Returns true if current() changed. Invalid files are reported once and leave current() unchanged. An own
-  // certificate that is outside its dates is reported too, and waits while the other files take effect.
+  // certificate or a whole CA file that is outside its dates is reported too, and waits while revocations
+  // take effect.
   absl::StatusOr<bool> Reload();
-  [[nodiscard]] bool reload_failing() const { return reload_failing_; }
+  // Whether what is in force differs from the files, so that a restart would fail or change it.
+  [[nodiscard]] bool reload_failing() const { return reload_failing_ || keeps_revocations_; }
+  // Whether a list that the CRL file no longer has stays in force, because its CA is still trusted.
+  [[nodiscard]] bool keeps_revocations() const { return keeps_revocations_; }
+
+  // For a policy that excludes clients: from now on a certificate needs the CN of the port's own, or one of
+  // these hosts. That also applies to open connections. An empty set lifts the rule.
+  absl::Status SetMemberHosts(const std::set<std::string>& hosts);
 
   // Counts a rejected connection, and reports it within the rate limit.
   void RecordFailure(std::string peer, std::string_view cause,
@@ -55,7 +64,8 @@ class CredentialsSource {
         in_force_(files),
         current_(std::move(first)) {}
 
-  bool ReloadTrust(const Credentials& before);
+  bool ReloadTrust(const Credentials& before, bool takes_authorities);
+  absl::Status Install(const Credentials& before, FileContents files);
 
   const std::string port_;
   const Report report_;
@@ -63,7 +73,9 @@ class CredentialsSource {
   absl::StatusOr<FileContents> last_tried_;
   FileContents in_force_;
   std::shared_ptr<const Credentials> waiting_;  // From `last_tried_`, until its dates allow it.
+  std::set<std::string> member_hosts_;
   std::atomic<bool> reload_failing_{false};
+  std::atomic<bool> keeps_revocations_{false};
   std::atomic<std::uint64_t> failures_{0};
 
   mutable absl::Mutex mu_;

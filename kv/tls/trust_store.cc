@@ -199,6 +199,10 @@ const TrustStore& TrustStore::System() {
   return *system;
 }
 
+bool TrustStore::HasValidDates() const {
+  return std::ranges::any_of(trusted_, [](const Owned<X509>& each) { return !CheckDates(*each); });
+}
+
 bool TrustStore::Contains(const X509& certificate) const {
   const auto [first, last] = by_subject_.equal_range(SubjectOf(&certificate));
   return std::any_of(first, last, [&](const auto& each) { return X509_cmp(each.second, &certificate) == 0; });

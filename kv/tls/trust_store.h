@@ -35,6 +35,9 @@ class TrustStore {
   [[nodiscard]] TrustVerdict VerifyServer(const PresentedChain& presented, const std::string& host,
                                           VerifyMode check) const;
 
+  // Whether any of the certificates is within its dates. Without one, every handshake fails.
+  [[nodiscard]] bool HasValidDates() const;
+
   [[nodiscard]] const Certificates& certificates() const { return trusted_; }
 
  private:

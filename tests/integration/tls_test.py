@@ -1,5 +1,6 @@
 """TLS on the client, peer and metrics ports of real processes, seen by etcdctl, curl and Python's ssl."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -14,6 +15,8 @@ import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
 from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context, valid_between
 from programs import run
+
+PING = bytes([0, 0, 8, 6, 0, 0, 0, 0, 0]) + b"any peer"
 
 
 def reaches_grpc(address, context):
@@ -252,6 +255,105 @@ class TlsTest(unittest.TestCase):
             node.start()
             cluster.wait_ready()
             self.assertEqual((node.data / "fixtures/peer.key").stat().st_mode & 0o777, 0o600)
+
+
+class SharedAuthorityTest(unittest.TestCase):
+    """One CA signs every host's certificate, without an extended key usage. Each member has its own address and CN."""
+
+    def unstarted(self, size):
+        cluster = TlsCluster(size, client_name="root")
+        self.addCleanup(cluster.close)
+        for node in cluster.nodes:
+            self.give_own_host(node)
+        return cluster
+
+    def give_own_host(self, node):
+        host = f"127.0.0.1{node.name[1:]}"
+        node.peer = node.peer.replace("127.0.0.1", host)
+        # Connections come from 127.0.0.1, as they would from a proxy.
+        node.cluster.install(node, node.cluster.authority.issue(node.name, addresses=(host, "127.0.0.1")))
+        node.extra = [flag for flag in node.extra if "-crl-file" not in flag]
+
+    def start(self, cluster):
+        for node in cluster.nodes:
+            node.start()
+        cluster.wait_ready()
+
+    def enable_authentication(self, cluster):
+        for words in ("user add root --no-password", "user grant-role root root", "auth enable"):
+            cluster.etcdctl(cluster.nodes[0], *words.split())
+
+    def database_host(self, cluster):
+        return client_context(cluster.ca, cluster.authority.issue("database", addresses=("127.0.0.9", "127.0.0.1")))
+
+    def test_another_host_is_rejected_once_authentication_is_on_also_on_an_open_connection(self):
+        cluster = self.unstarted(3)
+        self.start(cluster)
+        first, database = cluster.nodes[0], self.database_host(cluster)
+        host, port = first.peer.split(":")
+        with database.wrap_socket(socket.create_connection((host, port), timeout=20), server_hostname=host) as connection:
+            connection.sendall(HTTP2_PREFACE)
+            self.assertEqual(connection.recv(9)[3:4], b"\x04")
+            self.enable_authentication(cluster)
+            wait_for(lambda: not any(reaches_grpc(node.peer, database) for node in cluster.nodes), "the rejection")
+            with contextlib.suppress(ConnectionError):
+                connection.sendall(PING)
+                self.assertNotIn(PING[9:], b"".join(iter(lambda: connection.recv(4096), b"")))
+        wait_for_log(first, "'database': it is valid for no member's host")
+        self.assertTrue(reaches_grpc(first.client, database))
+        stop(first)
+        first.start()
+        cluster.wait_ready()
+        self.assertFalse(reaches_grpc(first.peer, database))
+
+    def test_a_client_that_is_revoked_does_not_get_in_as_a_peer(self):
+        cluster = self.unstarted(1)
+        (node,), pair = cluster.nodes, cluster.authority.issue("revoked")
+        cluster.authority.revoke(pair[0])
+        node.extra.append(f"--client-crl-file={cluster.authority.crl}")
+        self.start(cluster)
+        self.assertFalse(reaches_grpc(node.peer, client_context(cluster.ca, pair)))
+
+    def test_members_with_a_separate_certificate_for_dialling_stay_connected(self):
+        for names, keeps_out in (([], True), (["-addext", "subjectAltName=IP:127.0.0.1"], False)):
+            cluster = self.unstarted(2)
+            ca = cluster.authority
+            for node in cluster.nodes:
+                stem = f"{ca.directory}/{node.name}"
+                ca.request(f"dials-{node.name}", *names, "-addext", "extendedKeyUsage=clientAuth", "-keyout", f"{stem}.key",
+                           "-out", "request")
+                ca.ca("-notext", "-in", "request", "-out", f"{stem}.crt", "-days", "1")
+                node.extra += [f"--peer-client-cert-file={stem}.crt", f"--peer-client-key-file={stem}.key"]
+            self.start(cluster)
+            self.enable_authentication(cluster)
+            for node in cluster.nodes:
+                stop(node)
+            self.start(cluster)
+            if keeps_out:
+                self.assertFalse(reaches_grpc(cluster.nodes[0].peer, self.database_host(cluster)))
+
+    def test_a_member_accepts_a_leader_that_joined_while_it_was_down(self):
+        cluster = self.unstarted(3)
+        self.start(cluster)
+        self.enable_authentication(cluster)
+        first, _, absent = cluster.nodes
+        new = cluster.new_node("n4")
+        cluster.secure(new)
+        self.give_own_host(new)
+        stop(absent)
+        cluster.wait_ready([first])
+        member = cluster.etcdctl(first, "member", "add", "n4", "--learner", f"--peer-urls={new.peer_url}").split()[1]
+        new.join(f"{cluster.founders},n4={new.peer_url}")
+
+        def done(node, *words):
+            with contextlib.suppress(AssertionError):
+                return cluster.etcdctl(node, *words)
+        wait_for(lambda: done(first, "member", "promote", member), "the promotion")
+        wait_for(lambda: cluster.leader() is new or done(cluster.leader(), "move-leader", member), "the new leader")
+        absent.start()
+        cluster.wait_ready()
+        self.assertIs(cluster.leader(), new)
+        self.assertIn("'n4': it is valid for no member's host", absent.log_text())
 
 
 if __name__ == "__main__":

@@ -23,6 +23,8 @@ std::unique_ptr<Part> MakeSpaceJobs(const PartContext& member, std::chrono::stea
 absl::StatusOr<std::unique_ptr<Part>> MakeSupervision(PartContext& member, MemberChanges& member_changes);
 // With --root-password-file, keeps clients out until it has enabled authentication.
 absl::StatusOr<std::unique_ptr<Part>> MakeRootPassword(const PartContext& member);
+// Keeps the certificates of other hosts off a peer port that shares its CA with the clients.
+absl::StatusOr<std::unique_ptr<Part>> MakePeerAdmission(const PartContext& member);
 // Recounts the usage of prefixes with a quota.
 std::unique_ptr<Part> MakePrefixQuotaRecount(const PartContext& member);
 // Reports that usage to the API, the metrics and the log.
