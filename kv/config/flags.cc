@@ -222,6 +222,8 @@ class FlagParser {
       const auto flag = std::find_if(table.begin(), table.end(), [&](const FlagSpec& each) {
         return EnvironmentName(each.name) == variable;
       });
+      // These two flags are commands, not settings. ETCD_VERSION usually names a release to download.
+      if (flag != table.end() && (flag->name == "version" || flag->name == "help")) continue;
       // Not an error: the variable may belong to etcdctl, a test script or a later version.
       if (flag == table.end()) {
         result_.warnings_.push_back(fmt::format("the environment variable {} matches no flag", variable));

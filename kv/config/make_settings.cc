@@ -15,6 +15,7 @@
 #include "kv/config/ignored_settings.h"
 #include "kv/config/security_settings.h"
 #include "kv/config/settings.h"
+#include "kv/config/stray_text.h"
 #include "kv/config/telemetry_settings.h"
 #include "kv/config/urls.h"
 #include "raft/base/checksum.h"
@@ -444,6 +445,7 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
 // REQUIRES: the member has no data.
 absl::Status CheckFirstStart(const FlagValues& flags, const Settings& settings,
                              const std::function<bool(const std::string&)>& has_data) {
+  CAIRN_RETURN_IF_ERROR(CheckNewDirectories(flags));
   if (settings.joins) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(CheckIgnoredBeforeFounding(flags, settings, has_data));
   // A self-managed member learns later whether it founds a cluster.
@@ -502,6 +504,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyTracingFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));
   FindOpenAccess(flags, settings);
+  CAIRN_RETURN_IF_ERROR(CheckProtectingValues(flags));
   if (!restarts) CAIRN_RETURN_IF_ERROR(CheckFirstStart(flags, settings, has_data));
   return settings;
 }

@@ -108,6 +108,43 @@ class ConfigurationTest(unittest.TestCase):
                 with self.subTest(server=server, arguments=arguments), self.serving(*arguments, server=server):
                     self.assertEqual(self.ctl("put", "k", "v"), "OK\n")
 
+    def test_the_variables_of_a_download_script_are_no_commands(self):
+        for value in ("v3.5.16", "1"):
+            with self.serving(ETCD_VERSION=value, ETCD_HELP=value):
+                self.assertEqual(self.ctl("put", "k", "v"), "OK\n")
+
+    def refusal(self, *arguments, **environment):
+        (self.directory / "output").write_text("")
+        process = self.start(*arguments, **environment)
+        try:
+            self.assertEqual(process.wait(10), 2)
+        finally:
+            process.kill()
+        return self.log()
+
+    def test_a_protecting_setting_with_stray_text_stops_the_start(self):
+        for flag, value, cause in (
+                ("audit-prefix", "/secrets/ # for the auditors", "comment"), ("audit-prefix", "/a/, # later: /b/", "comment"),
+                ("audit-prefix", '"/secrets/"', "quotes"), ("audit-prefix", "/secrets/\u00a0", "invisible"),
+                ("audit-prefix", "/a/\n/b/", "line break"), ("audit-prefix", "/a/ /b/", "commas"),
+                ("audit-prefix", "/tenants/*/secrets/", "pattern"), ("audit-prefix", ",", "no prefix"),
+                ("audit-log", "stderr # for journald", "comment"), ("host-whitelist", "localhost # not a.test, *", "comment"),
+                ("archive", "archive # shared", "comment"), ("backup-dir", "'backups'", "quotes"),
+                ("data-dir", "data # on the volume", "comment"), ("data-dir", "data\r", "invisible"),
+                ("wal-dir", "wal ", "space")):
+            with self.subTest(flag, value=value):
+                variable = "ETCD_" + flag.upper().replace("-", "_")
+                self.assertRegex(self.refusal(**{variable: value}), f"--{flag} has the value .*{cause}")
+        self.assertEqual(os.listdir(self.directory), ["output"])
+
+    def test_such_characters_stay_usable_within_a_prefix_and_in_a_directory_with_data(self):
+        with self.serving("--data-dir=data", ETCD_AUDIT_PREFIX="/my app/#1/*, /b/"):
+            self.ctl("put", "/my app/#1/k", "v")
+            wait_for(lambda: "/my app/#1/k" in self.log(), "the record")
+        (self.directory / "data").rename(self.directory / "data # old")
+        with self.serving("--data-dir=data # old"):
+            self.assertEqual(self.ctl("get", "/my app/#1/k", "--print-value-only"), "v\n")
+
     def test_a_configuration_file_replaces_flags_and_variables(self):
         (self.directory / "etcd.yml").write_bytes(b"name: filed\r\nwal-dir: disk\r\nlisten-client-urls: http://0.0.0.0:2379\r\n")
         (self.directory / "disk/lost+found").mkdir(parents=True)
