@@ -5,6 +5,7 @@ import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
+from ctl import ctl
 from self_managed import findings, run, wait_until_ready
 
 PASSWORD = "s3cret pw"
@@ -65,6 +66,35 @@ class AuthVariablesTest(unittest.TestCase):
             with variables(**{name: value}):
                 self.assertIn(name, node.start_refused()[1])
         self.assertNotIn("s3cret", node.log_text())
+
+    def test_a_password_with_text_that_nobody_sees_or_means_is_not_set(self):
+        node = self.unstarted()
+        file = node.data.with_name("password")
+        for text in (f"{PASSWORD} ", f"\t{PASSWORD}", f"{PASSWORD}\u00a0", f"{PASSWORD}\u200b"):
+            file.write_text(text + "\n")
+            for name, value in (("ETCD_ROOT_PASSWORD", text), ("ETCD_ROOT_PASSWORD_FILE", str(file))):
+                with variables(**{name: value}):
+                    self.assertIn("begins or ends with a space", node.start_refused()[1])
+        with variables(ETCD_ROOT_PASSWORD=f"{PASSWORD} # of root"):
+            self.assertIn("end in a comment", node.start_refused()[1])
+        node.extra = [f"--root-password-file={file}"]
+        self.assertIn("--root-password-file: the password", node.start_refused()[1])
+        file.write_text(PASSWORD + "\n")
+        node.start()
+        self.assert_needs_the_password(node)
+        said = ctl(node.client, ROOT, "user", "passwd", "root", "--interactive=false", stdin=b"other \n", code=128)
+        self.assertIn(b"begins or ends with a space", said)
+
+    def test_a_store_that_has_such_a_password_still_starts(self):
+        with Cluster(cairnd_from_environment(), 1) as cluster:
+            (node,) = cluster.nodes
+            run(node, "user", "add", f"root:{PASSWORD} ")
+            run(node, "auth", "enable")
+            node.kill()
+            with variables(ETCD_ROOT_PASSWORD=f"{PASSWORD} "):
+                node.start()
+            wait_until_ready(node)
+            run(node, f"{ROOT} ", "put", "k", "v")
 
     def test_a_store_that_must_not_be_open_serves_only_while_authentication_is_on(self):
         node = self.unstarted()

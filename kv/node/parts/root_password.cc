@@ -12,7 +12,9 @@
 #include "kv/auth/change.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/password.h"
+#include "kv/config/environment.h"
 #include "kv/config/security_settings.h"
+#include "kv/config/stray_text.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/model/errors.h"
 #include "kv/node/node_auth.h"
@@ -83,6 +85,7 @@ class RootPassword final : public AuthGate {
   struct Options {
     std::string password;
     std::string_view setting;  // Where the password comes from, for messages.
+    bool may_have_comment = false;
   };
 
   RootPassword(const PartContext& member, Options options)
@@ -92,6 +95,7 @@ class RootPassword final : public AuthGate {
     thread_ = Thread("cairn-root", [this](const std::stop_token& stop) { Run(stop); });
   }
   absl::Status Step(const Tick& /*tick*/) override {
+    if (password_rejected_) return CheckPassword();
     const bool disabled = was_enabled_ && !member_.database().auth()->enabled;
     if (!std::exchange(logged_disabled_, disabled) && disabled)
       LogWarning(
@@ -114,6 +118,7 @@ class RootPassword final : public AuthGate {
         continue;
       const absl::Status status = Enable();
       if (status.ok()) return Finish();
+      if (password_rejected_) return;
       if (member_.database().auth()->enabled || stop.stop_requested()) continue;
       if (std::exchange(logged, status) != status)
         LogWarning("serving no clients until authentication is enabled",
@@ -150,8 +155,27 @@ class RootPassword final : public AuthGate {
     return SetUpRoot();
   }
 
+  // Nobody could log in with the password that they see. It is checked only when it is about to be set, so
+  // that a cluster which uses such a password still starts.
+  [[nodiscard]] absl::Status CheckPassword() const {
+    if (HasInvisibleEdge(options_.password)) {
+      return absl::FailedPreconditionError(
+          fmt::format("{}: the password begins or ends with a space or an invisible character; remove it",
+                      options_.setting));
+    }
+    if (!options_.may_have_comment || !HasComment(options_.password)) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("{}: the password seems to end in a comment; give that a line of its own, or use "
+                    "--root-password-file if the # is a part of the password",
+                    options_.setting));
+  }
+
   absl::Status SetUpRoot() {
     using v1::AuthChange;
+    if (absl::Status usable = CheckPassword(); !usable.ok()) {
+      password_rejected_ = true;
+      return usable;
+    }
     if (hash_.empty()) {
       CAIRN_ASSIGN_OR_RETURN(hash_, auth::HashPassword(options_.password, member_.settings.auth.bcrypt_cost));
     }
@@ -182,6 +206,7 @@ class RootPassword final : public AuthGate {
 
   const PartContext& member_;
   const Options options_;
+  std::atomic<bool> password_rejected_ = false;  // Makes the main thread stop the member.
   std::atomic<bool> was_enabled_ =
       false;                      // After a read barrier. From then on, `auth disable` has its effect.
   bool logged_disabled_ = false;  // The main thread's.
@@ -207,7 +232,10 @@ absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& membe
         "members, or give --root-password-file to enable authentication");
   }
   return std::make_unique<RootPassword>(
-      member, RootPassword::Options{.password = *password, .setting = "ETCD_ROOT_PASSWORD"});
+      member,
+      RootPassword::Options{.password = *password,
+                            .setting = "ETCD_ROOT_PASSWORD",
+                            .may_have_comment = Getenv("ETCD_ROOT_PASSWORD_FILE").value_or("").empty()});
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include "cmd/cairnctl/cli/auth_calls.h"
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/stray_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -18,6 +19,8 @@ struct NewPassword {
   absl::Status Read(const std::string& user) {
     CAIRN_ASSIGN_OR_RETURN(text, ReadPassword(fmt::format("Password of {}: ", user)));
     if (text.empty()) return BadArguments("empty password");
+    if (kv::HasInvisibleEdge(text))
+      return BadArguments("the password begins or ends with a space or an invisible character; remove it");
     if (!interactive) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(const std::string again,
                            ReadPassword(fmt::format("Type password of {} again for confirmation: ", user)));
