@@ -10,6 +10,7 @@ import signal
 import tempfile
 import time
 import unittest
+import unittest.mock
 
 from etcd3 import etcdrpc
 
@@ -17,6 +18,7 @@ import suite
 from backup_test import ctl, restore_command
 from client import Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
+from s3_mock import KEY_ID, SECRET, MockS3
 from wrong_clock import shifted_clock
 
 
@@ -109,6 +111,23 @@ class ArchiveTest(ArchiveCase):
         for node in new.nodes:
             self.restore(node, "--to", wanted.header.revision, "--archive-history", history["id"])
         self.assertGreater(read_all(self.start(new).nodes[0]).header.revision, restored.header.revision)
+
+    def test_a_bucket_that_demands_if_none_match_has_every_change(self):
+        s3 = self.enterContext(MockS3())
+        s3.demands_condition, s3.page, self.flag = True, 1000, "--archive=s3://bucket/p"
+        self.enterContext(unittest.mock.patch.dict(os.environ, AWS_ENDPOINT_URL=s3.url, AWS_ACCESS_KEY_ID=KEY_ID,
+                                                   AWS_SECRET_ACCESS_KEY=SECRET))
+        old = self.start(self.members(1))
+        (node,) = old.nodes
+        for i in range(6):  # Enough for the names of manifests to come round again.
+            self.at(node, f"put k{i} v")
+            self.archived()
+        self.at(node, f"archive status {self.flag}")
+        expected = read_all(node).kvs
+        self.stop(node)
+        new = self.members(1)
+        self.restore(new.nodes[0])
+        self.assertEqual(read_all(self.start(new).nodes[0]).kvs, expected)
 
     def test_a_time_has_its_leases_and_users(self):
         [old] = self.start(self.members(1)).nodes

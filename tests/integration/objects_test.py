@@ -37,7 +37,7 @@ class BucketTest(MockTest, Contract):
         self.assertTrue(store.get("o") == LARGE)
 
     def test_retries_are_bounded_and_skip_permanent_errors(self):
-        self.s3.fail("put", *[error(500, "InternalError")] * 2, error(403, "AccessDenied"), error(507, "Full"))
+        self.s3.fail("put", *[error(500, "InternalError")] * 2, *[error(403, "AccessDenied")] * 2, error(507, "Full"))
         store = self.open(AWS_MAX_ATTEMPTS="2")
         for message in ("cannot PUT s3://bucket/p/o: HTTP 500 InternalError", "AccessDenied", "RESOURCE_EXHAUSTED"):
             self.fails(message, store.put, "o")
@@ -61,6 +61,21 @@ class BucketTest(MockTest, Contract):
         self.s3.encryption, store = ["aws:kms", "arn:aws:kms:r:1:key/k"], self.open()
         store.put("o", LARGE)
         self.assertTrue(store.get("o") == LARGE)
+
+    def test_a_policy_that_demands_if_none_match_for_as_long_as_it_lasts(self):
+        self.s3.demands_condition = True
+        for name, data in (("small", b"v"), ("large", LARGE)):
+            store = self.open()
+            store.put(name, data)
+            self.fails("PreconditionFailed", store.put, name, b"other")
+            self.assertTrue(store.get(name) == data)
+        self.s3.calls.clear()
+        self.s3.fail("put", error(409, "ConditionalRequestConflict"))
+        store.put("next")
+        self.assertEqual(self.s3.calls, ["put"] * 2)
+        self.s3.demands_condition = False
+        store.put("small", b"other")
+        self.assertEqual(store.get("small"), b"other")
 
     def test_a_failed_upload_is_aborted(self):
         store = self.open(AWS_MAX_ATTEMPTS="1")

@@ -111,6 +111,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         encryption = [value for name, value in sorted(self.headers.items()) if name.startswith("x-amz-server-side-encryption")]
         if encryption != (self.server.encryption if operation in ("put", "start") else []):
             return error(403, "AccessDenied")
+        if operation in ("put", "complete"):
+            conditional = self.headers["if-none-match"] == "*"
+            if self.server.demands_condition and not conditional:
+                return error(403, "AccessDenied")
+            if conditional and self.key in self.server.objects:
+                return error(412, "PreconditionFailed")
         needs_md5 = operation in ("put", "part", "delete_all")
         if needs_md5 and base64.b64decode(self.headers["content-md5"]) != hashlib.md5(self.body).digest():
             return error(400, "BadDigest")
@@ -220,6 +226,7 @@ class MockS3(http.server.ThreadingHTTPServer):
         self.identities, self.region = {KEY_ID: (SECRET, None)}, "us-east-1"
         self.proof, self.lifetime = None, 3600  # For temporary credentials.
         self.encryption = []  # The values of the headers that the bucket's policy demands.
+        self.demands_condition = False  # Whether that policy demands If-None-Match.
         self.page, self.before_call = PAGE, lambda operation: None
         self.numbers, self.closed = itertools.count(), threading.Event()
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()

@@ -57,7 +57,7 @@ absl::StatusCode CodeOf(const AwsError& error) {
   if (error.status / 100 == 2 || error.status == 408 || error.status == 429 ||
       (error.status >= 500 && error.status != 501) ||
       any_of({"RequestTimeout", "SlowDown", "Throttling", "OperationAborted", "BadDigest", "IncompleteBody",
-              "ExpiredToken", "TokenRefreshRequired", "IDPCommunicationError"}))
+              "ExpiredToken", "TokenRefreshRequired", "IDPCommunicationError", "ConditionalRequestConflict"}))
     return absl::StatusCode::kUnavailable;
   if (error.code == "NoSuchUpload") return absl::StatusCode::kAborted;
   return error.status == 401 || error.status == 403 ? absl::StatusCode::kPermissionDenied

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <random>
 #include <set>
 #include <utility>
@@ -35,6 +36,9 @@ class S3Client {
 
   // Returns only a successful response. Errors name the bucket and key.
   absl::StatusOr<HttpClientResponse> Send(Request request);
+  // As Send(), for the request that makes an object visible. Fails for an existing object if the bucket's
+  // policy demands `If-None-Match: *`.
+  absl::StatusOr<HttpClientResponse> SendCommit(const Request& request);
   void Cancel() { http_.Cancel(); }
 
  private:
@@ -47,6 +51,7 @@ class S3Client {
   const Strings environment_ = AwsEnvironment();
   HttpClient http_;
   CredentialChain credentials_{http_};
+  std::atomic<bool> commits_conditionally_ = false;
   absl::Mutex mu_;
   std::string bucket_region_ ABSL_GUARDED_BY(mu_);  // Set once the server has corrected the region.
 };
@@ -99,6 +104,27 @@ absl::StatusOr<HttpClientResponse> S3Client::Send(Request request) {
   const char* on_bucket = request.query.contains("delete") ? "delete in" : "list";
   return Annotate(response.status(),
                   fmt::format("cannot {} {}", request.key.empty() ? on_bucket : request.method, url));
+}
+
+// The header forbids replacing an object, and some servers reject it, so it is sent only where it is needed.
+// A denial does not say which condition of a policy failed; trying the other form does.
+absl::StatusOr<HttpClientResponse> S3Client::SendCommit(const Request& request) {
+  const auto send = [&](bool conditionally) {
+    Request copy = request;
+    if (conditionally) copy.headers["if-none-match"] = "*";
+    return Send(std::move(copy));
+  };
+  // An existing object and an unsupported header are both Unknown.
+  const auto is_rejected = [](const absl::Status& status, bool conditionally) {
+    return absl::IsPermissionDenied(status) || (conditionally && absl::IsUnknown(status));
+  };
+  const bool usual = commits_conditionally_;
+  absl::StatusOr<HttpClientResponse> first = send(usual);
+  if (!is_rejected(first.status(), usual)) return first;
+  absl::StatusOr<HttpClientResponse> second = send(!usual);
+  if (is_rejected(second.status(), !usual)) return first;
+  if (second.ok()) commits_conditionally_ = !usual;
+  return second;
 }
 
 absl::StatusOr<HttpClientResponse> S3Client::SendWithRetries(const Request& request) {
@@ -189,15 +215,16 @@ class Upload final : public ObjectWriter {
 
   absl::Status Commit() override {
     if (id_.empty())
-      return client_.Send({.method = "PUT", .key = key_, .body = part_, .creates_object = true}).status();
+      return client_.SendCommit({.method = "PUT", .key = key_, .body = part_, .creates_object = true})
+          .status();
     CAIRN_RETURN_IF_ERROR(SendPart());
     const std::string document = CompleteUploadDocument(etags_);
-    const auto response = client_.Send({.method = "POST",
-                                        .key = key_,
-                                        .query = {{"uploadId", id_}},
-                                        .headers = {{"content-type", "application/xml"}},
-                                        .body = document,
-                                        .root = "CompleteMultipartUploadResult"});
+    const auto response = client_.SendCommit({.method = "POST",
+                                              .key = key_,
+                                              .query = {{"uploadId", id_}},
+                                              .headers = {{"content-type", "application/xml"}},
+                                              .body = document,
+                                              .root = "CompleteMultipartUploadResult"});
     if (response.ok()) id_.clear();
     return response.status();
   }
