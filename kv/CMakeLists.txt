@@ -107,7 +107,7 @@ cairn_library(cairn_node
           node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
           node/node_tls.cc
           node/parts/archive.cc node/parts/backups.cc node/parts/clock_comparison.cc
-          node/parts/jobs.cc node/parts/part.cc
+          node/parts/jobs.cc node/parts/part.cc node/parts/peer_admission.cc
           node/parts/prefix_quotas.cc node/parts/repair.cc node/parts/root_password.cc node/parts/space_jobs.cc
           node/parts/takeover.cc node/parts/tracing.cc
           node/resources/memory_budgets.cc

@@ -252,6 +252,8 @@ absl::Status RunningNode::MakeParts() {
   parts_.push_back(std::move(takeover));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> root_password, MakeRootPassword(context));
   parts_.push_back(std::move(root_password));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> peer_admission, MakePeerAdmission(context));
+  parts_.push_back(std::move(peer_admission));
   parts_.push_back(archive_.MakePart(context));
   parts_.push_back(MakePrefixQuotaRecount(context));
   parts_.push_back(MakePrefixQuotaReports(context));
