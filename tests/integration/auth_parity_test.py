@@ -10,7 +10,7 @@ import unittest
 
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
-from migration import CAIRNCTL, ETCD, ctl, restore, run, save, verify
+from migration import CAIRNCTL, ETCD, ctl, move, restore, run, save, verify
 from pki import Authority
 from programs import run_program
 from rpc import Rpc, outcome
@@ -58,7 +58,7 @@ def can_log_in(cluster, name, given):
 @unittest.skipUnless(ETCD, "etcd is not installed")
 class Migration(unittest.TestCase):
     def there_and_back(self, first, login_flag=ROOT):
-        second = self.enterContext(restore(save(first, login_flag), cairn()))
+        second = self.enterContext(move(save(first, login_flag), cairn()))
         return second, self.enterContext(restore(save(second, login_flag), etcd()))
 
     def test_every_shape_of_permission(self):

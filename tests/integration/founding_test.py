@@ -113,7 +113,7 @@ class FoundingTest(ArchiveCase):
         third.start()
         for node in cluster.nodes:
             wait_until_ready(node)
-        self.assertEqual(json.loads(run(third, "get", "k", "-w", "json", ROOT))["header"]["revision"], 2)
+        self.assertEqual(json.loads(run(third, "get", "k", "-w", "json", ROOT))["header"]["revision"], 10**12 + 2)
         self.assertEqual(run(third, "put", "k", "new", "--prev-kv", ROOT), "OK\nk\nold\n")
         wipe(first)
         first.start()

@@ -124,7 +124,8 @@ class KubernetesTest(unittest.TestCase):
             api.stop()
 
             target = TlsCluster(nodes, binary=binary, authority=source.authority)
-            self.enterContext(migration.restore(migration.save(source), target))
+            restore = migration.restore if binary == migration.ETCD else migration.move
+            self.enterContext(restore(migration.save(source), target))
             migration.verify(source, target, "--rev", event_version)
             api.cluster = source = target
             api.restart()

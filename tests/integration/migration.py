@@ -55,6 +55,11 @@ def restore(source, cluster, *flags):
     return cluster
 
 
+def move(source, cluster):
+    """As restore(), for a migration to cairn, which keeps revisions and history."""
+    return restore(source, cluster, "--bump-revision=0")
+
+
 def verify(source, destination, *flags, code=0):
     return ctl(source, "migrate", "verify", endpoint(destination), *tls_flags(destination, "--dest-"), *flags,
                program=CAIRNCTL, code=code).stdout

@@ -14,7 +14,7 @@ from etcd3 import etcdrpc
 import suite
 from client import Client, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
-from migration import CAIRNCTL, ETCD, ETCDUTL, ctl, restore, run, save, verify
+from migration import CAIRNCTL, ETCD, ETCDUTL, ctl, move, restore, run, save, verify
 
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
 LEASES = (1, 2**63 - 2)
@@ -99,7 +99,7 @@ class MigrationTest(unittest.TestCase):
         compacted = write(first, 1)
         write(first, 2)
         ctl(first, "compaction", "--physical", compacted)
-        second = self.enterContext(restore(save(first), cairn(3)))
+        second = self.enterContext(move(save(first), cairn(3)))
         self.assert_same(first, second, compacted)
 
         for cluster in (first, second):
@@ -126,10 +126,20 @@ class MigrationTest(unittest.TestCase):
             with restore(file, cairn(), "--bump-revision", bump) as second, restore(save(second), etcd()) as third:
                 self.assertIn(f"Equal at revision {1 + bump} (keys: 0,", verify(second, third))
 
+    def test_a_backup_that_etcd_wrote_gets_no_revision_twice(self):
+        source = self.enterContext(etcd())
+        ctl(source, "put", "k", "old")
+        file = save(source)
+        stop(source.nodes[0])
+        for backup in (file, source.nodes[0].data):
+            with restore(backup, cairn()) as restored:
+                self.assertEqual(json.loads(ctl(restored, "get", "k", "-w", "json").stdout)["header"]["revision"], 10**12 + 2)
+                self.assertIn("compacted", ctl(restored, "get", "k", "--rev=51", code=1).stderr)
+
     def test_a_member_that_joins_later_gets_the_imported_keys(self):
         first = self.enterContext(etcd())
         ctl(first, "put", "k", "v")
-        second = self.enterContext(restore(save(first), cairn()))
+        second = self.enterContext(move(save(first), cairn()))
         node = second.new_node("n2")
         ctl(second, "member", "add", "n2", "--learner", "--peer-urls", node.peer_url)
         node.join(f"{second.founders},n2={node.peer_url}")
@@ -141,7 +151,7 @@ class MigrationTest(unittest.TestCase):
                         "role grant-permission reader read app/ --prefix", "role grant-permission reader write z --from-key",
                         "user grant-role app reader", "put app/k v", "auth enable"):
             ctl(first, *command.split())
-        second = self.enterContext(restore(save(first, "--user=root:top"), cairn()))
+        second = self.enterContext(move(save(first, "--user=root:top"), cairn()))
         ctl(second, "--user=root:top", "user", "add", "late:comer")
         ctl(second, "--user=root:top", "user", "grant-role", "late", "reader")
         third = self.enterContext(restore(save(second, "--user=root:top"), etcd()))
@@ -228,7 +238,7 @@ class MigrationTest(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "of bucket key is damaged"):
             restore(bad, target, "--skip-hash-check")
         self.assertIn("restore", target.nodes[0].start_refused()[1])
-        with restore(file, target):
+        with move(file, target):
             self.assertIn("keys: 2,", verify(source, target))
 
 

@@ -249,7 +249,8 @@ class SwapTest(unittest.TestCase):
             restored = restore(save(source), etcd_cluster(1))
             restored.binary = cairnd_from_environment()
             with restored:
-                self.assertEqual(contents(restored.nodes[0])[:2], contents(source.nodes[0])[:2])
+                keys, revision = contents(source.nodes[0])[:2]
+                self.assertEqual(contents(restored.nodes[0])[:2], (keys, revision + 10**12))
                 self.assertEqual(len(members(restored.nodes[0])), 1)
 
     def test_a_snapshot_that_etcd_received_but_did_not_apply(self):

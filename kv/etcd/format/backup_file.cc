@@ -63,8 +63,9 @@ absl::StatusOr<BackupFile> BackupFile::Open(const std::string& path,
 }
 
 std::vector<std::string> BackupFile::Warnings() {
+  // A snapshot that etcdctl saved from cairn has a label, and keeps its quotas.
   std::vector<std::string> warnings = {cairn ? cairn->info().warning : "",
-                                       was_written_by_etcd() ? WarningOfDroppedQuotas(etcd->file()) : ""};
+                                       etcd && !etcd->label() ? WarningOfDroppedQuotas(etcd->file()) : ""};
   std::erase(warnings, "");
   return warnings;
 }

@@ -23,8 +23,6 @@ struct BackupFile {
                                          const std::optional<recovery::ObjectKey>& key,
                                          recovery::BackupDigest digest, const Progress& progress);
 
-  // A snapshot that etcdctl saved from cairn has etcd's format, but is a backup.
-  [[nodiscard]] bool was_written_by_etcd() const { return etcd && !etcd->label(); }
   // What a restore may lack; one line each.
   [[nodiscard]] std::vector<std::string> Warnings();
   // RestoreDirectory(), once. Blocks.

@@ -8,6 +8,7 @@
 #include "kv/etcd/swap/compared_data.h"
 #include "kv/etcd/swap/replay.h"
 #include "kv/store/directory/disk_store_directory.h"
+#include "kv/store/revision_bump.h"
 #include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/log.h"
@@ -72,8 +73,14 @@ absl::StatusOr<v1::DataSummary> ConvertedStore::Build(Snapshot& source, const Ta
   CAIRN_ASSIGN_OR_RETURN(const auth::State auth, ReadAuthBuckets(source));
   CAIRN_ASSIGN_OR_RETURN(const PossibleChecks checks,
                          ChecksOfRelease(settings.previous_etcd_version, source.storage_version()));
+  // etcd's tools restore a backup with a log that ends in term 1, and etcd's first leader has term 2. Clients
+  // may have seen later revisions than a backup's, as after any restore.
+  const bool is_restored = tail.last_term == 1 && tail.last_index == source.consistent_index();
+  if (is_restored) LogInfo("etcd's tools have restored this directory, so the revision is raised");
   CAIRN_RETURN_IF_ERROR(
-      ImportStore(source, directory, {.members = tail.members, .revision_bump = 0}, options.store).status());
+      ImportStore(source, directory,
+                  {.members = tail.members, .revision_bump = is_restored ? kRevisionBump : 0}, options.store)
+          .status());
   if (const std::string dropped = WarningOfDroppedQuotas(source.file()); !dropped.empty() && !source.label())
     LogWarning(dropped);
   const Replay::Options replay{

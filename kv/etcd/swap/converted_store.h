@@ -16,6 +16,7 @@ struct ConvertedStore {
   // The entries that follow a database.
   struct Tail {
     const Members& members;  // After the last.
+    std::uint64_t last_term = 0;
     std::uint64_t last_index = 0;
     absl::FunctionRef<absl::Status(EtcdLog::Visit)> scan;
   };

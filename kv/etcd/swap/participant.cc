@@ -128,9 +128,11 @@ absl::StatusOr<v1::DataSummary> Participant::BuildCandidate(const ConvertedStore
   const bool own_log = proposer.member() == etcd.log.member();
   const std::uint64_t imported = etcd.database.consistent_index();
   const std::uint64_t last = own_log ? etcd.log.last().index : proposer.origin().last_index();
+  const std::uint64_t term = own_log ? etcd.log.last().term : proposer.origin().last_term();
   const auto build = [&](const Members& after, absl::FunctionRef<absl::Status(EtcdLog::Visit)> entries) {
-    return store.Build(etcd.database, {.members = after, .last_index = last, .scan = entries}, deps_.settings,
-                       deps_.progress);
+    return store.Build(etcd.database,
+                       {.members = after, .last_term = term, .last_index = last, .scan = entries},
+                       deps_.settings, deps_.progress);
   };
   if (own_log) {
     LogInfo("importing etcd's database",

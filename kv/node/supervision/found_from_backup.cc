@@ -38,8 +38,7 @@ absl::StatusOr<recovery::RestoredMember> RestoreSource(const Settings& settings,
         etcd::BackupFile::Open(restore.source, key, recovery::BackupDigest::kRequired, LogRestoreProgress()));
     for (const std::string& warning : file.Warnings())
       LogWarning("the backup has a warning", {{"text", warning}});
-    return file.Restore(settings,
-                        restore.revision_bump.value_or(file.was_written_by_etcd() ? 0 : kRevisionBump));
+    return file.Restore(settings, restore.revision_bump.value_or(kRevisionBump));
   }
   return recovery::archive::RestoreMember(
       settings, {.url = restore.source,

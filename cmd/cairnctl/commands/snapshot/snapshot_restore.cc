@@ -25,9 +25,8 @@ constexpr Usage kSnapshotRestoreUsage = {
         "them all. Keys, leases and their versions are those of the backup. The revision is raised, and\n"
         "what was before it counts as compacted, so that no watcher and no cache takes the new cluster for\n"
         "the old one at an earlier time. Give each restored cluster a token of its own.\n"
-        "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
-        "--bump-revision defaults to 0, so that revisions and history stay and watches resume.\n"
-        "A snapshot that etcdctl saved from cairn is a backup: its revision is raised.\n"
+        "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. To migrate\n"
+        "with revisions and history, stop all writers before the snapshot, and give --bump-revision 0.\n"
         "The file - is standard input.\n"
         "With --archive instead of a file, it restores the moment --to, or the newest archived state.",
     .examples =
@@ -136,14 +135,11 @@ absl::StatusOr<kv::recovery::RestoredMember> RestoreFromFile(CommandContext& con
                                                              SnapshotRestoreFlags& flags) {
   if (context.options().has_etcd_name()) UseEtcdutlDefaults(flags);
   CAIRN_ASSIGN_OR_RETURN(const kv::Settings settings, RestoreSettings(context, flags));
-  if (context.flags().IsSet("bump-revision")) CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
+  CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
   const auto digest =
       flags.skip_hash_check ? kv::recovery::BackupDigest::kOptional : kv::recovery::BackupDigest::kRequired;
   CAIRN_ASSIGN_OR_RETURN(kv::etcd::BackupFile file,
                          OpenBackup(path, flags.archive.key_file, digest, ProgressLines(context)));
-  // A file of etcd's is how a cluster migrates, and its watches are to resume.
-  if (file.was_written_by_etcd() && !context.flags().IsSet("bump-revision")) flags.bump = 0;
-  CAIRN_RETURN_IF_ERROR(CheckBump(context, flags));
   CAIRN_ASSIGN_OR_RETURN(kv::recovery::RestoredMember member, file.Restore(settings, flags.bump));
   PrintWarnings(context, file);
   return member;
