@@ -35,7 +35,11 @@ def lost_on(etcd, node):
 
 
 def check(etcd, *flags, code=0, endpoints=None):
-    """The JSON of `migrate check`, with the causes of each check's warnings and worse under "problems"."""
+    """The JSON of `migrate check`, with the causes of each check's warnings and worse under "problems".
+
+    Unless `flags` give etcd's settings, it checks for a live takeover, which needs none.
+    """
+    flags = flags if "--" in flags or any(str(flag).startswith("--way") for flag in flags) else ("--way=live", *flags)
     report = json.loads(run(CAIRNCTL, "--endpoints", endpoints or url(etcd.nodes[0]), "--command-timeout=60s", *tls_flags(etcd),
                             "migrate", "check", "-w", "json", *flags, code=code).stdout)
     report["problems"] = {each["check"]: each["cause"] for each in report["findings"] if each["severity"] != "note"}

@@ -87,7 +87,7 @@ class Preflight(unittest.TestCase):
             self.file.write_text(text)
             self.assertIn("not checked", self.problem("--", "--config-file", self.file))
         for flags in [], ["--", f"--data-dir={self.etcd.directory}/elsewhere"]:
-            self.assertIn("The check is incomplete", ctl(self.etcd, "migrate", "check", *flags, program=CAIRNCTL).stdout)
+            self.assertIn("The check is incomplete", ctl(self.etcd, "migrate", "check", *flags, program=CAIRNCTL, code=7).stdout)
 
     def test_check_reads_a_static_pod(self):
         certificate, key = (path.replace(str(self.etcd.directory), "/pod") for path in Authority(self.etcd.directory).issue("n1"))
@@ -106,7 +106,8 @@ class Preflight(unittest.TestCase):
         self.assertIn("hourly", self.problem(*pod(args=["--config-file=/pod/config"])))
         self.assertIn("not checked", self.problem(*pod(args=["--config-file=/image/config"])))
         self.assertTrue(check(self.etcd, *pod())["complete"])
-        self.assertFalse(check(self.etcd, *pod(volumeMounts=[]))["complete"])
+        report = check(self.etcd, *pod(volumeMounts=[]), code=7)
+        self.assertEqual((report["complete"], report["ready"], report["problems"]), (False, False, {}))
 
     def test_check_warns_of_an_old_patroni(self):
         def register(rpc, version):

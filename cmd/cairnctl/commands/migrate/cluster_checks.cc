@@ -164,9 +164,9 @@ void CheckEtcdCluster(const etcdserverpb::AlarmResponse& alarms, Readiness& repo
              etcdserverpb::AlarmType_Name(alarm.alarm()), alarm.memberid()),
          .advice =
              alarm.alarm() == etcdserverpb::NOSPACE
-                 ? "Compact and defragment etcd, then run `etcdctl alarm disarm`."
+                 ? "Compact and defragment etcd, then disarm the alarm."
                  : "If a cairn cluster has taken over, stop etcd. Otherwise replace the damaged member, then "
-                   "run `etcdctl alarm disarm`."});
+                   "disarm the alarm."});
   }
   CheckEtcdVersions(report);
   CheckEtcdEndpoints(report);
@@ -188,12 +188,11 @@ void CheckEtcdV2Keys(const GlobalOptions& options, Readiness& report) {
     return;
   }
   if (failure.ok()) return;
-  report.findings.push_back(
-      {.check = "v2-data",
-       .severity = MigrationFinding::Severity::kNote,
-       .cause = fmt::format("cannot look for v2 keys on {}", MessageOf(failure)),
-       .advice = "If etcd runs with --enable-v2, list them with `ETCDCTL_API=2 etcdctl ls`.",
-       .skipped = true});
+  report.findings.push_back({.check = "v2-data",
+                             .severity = MigrationFinding::Severity::kNote,
+                             .cause = fmt::format("cannot look for v2 keys on {}", MessageOf(failure)),
+                             .advice = "Run this where each member's own client URL can be reached.",
+                             .skipped = true});
 }
 
 void CheckEtcdClients(const kv::AuthOptions& auth, Readiness& report) {

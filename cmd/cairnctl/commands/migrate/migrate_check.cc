@@ -20,7 +20,8 @@ constexpr Usage kMigrateCheckUsage = {
         "as cairnd would, and tests their files and addresses. --config-file may name a static pod's "
         "manifest.\n"
         "Changes nothing, but reads every key of every member, and needs the root role.\n"
-        "Exit code 0: no problem. 6: the members differ. 7: another problem. 1: etcd could not be examined.",
+        "Exit code 0: no problem. 6: the members differ. 7: another problem, or a check was left out.\n"
+        "1: etcd could not be examined.",
     .examples =
         "cairnctl --endpoints etcd1.example:2379 migrate check --way live\n"
         "cairnctl migrate check -w json -- --config-file /etc/etcd/etcd.yaml",
@@ -76,7 +77,8 @@ absl::Status CheckMigration(CommandContext& context, const FlagSet::Parsed& pars
                                .severity = MigrationFinding::Severity::kNote,
                                .way = "swap",
                                .cause = "etcd's settings were not checked",
-                               .advice = "On each of etcd's hosts, add -- and etcd's flags to this command.",
+                               .advice = "On each of etcd's hosts, add -- and etcd's flags to this command. "
+                                         "A live takeover needs only --way live.",
                                .skipped = true});
   }
   CheckEtcdClients(settings.auth, report);

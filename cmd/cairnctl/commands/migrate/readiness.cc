@@ -118,7 +118,7 @@ MigrationEstimate EstimateMigration(const kv::etcd::compare::EtcdMemberList& clu
 
 bool Readiness::ready() const {
   return std::ranges::all_of(findings, [](const MigrationFinding& each) {
-    return each.severity == MigrationFinding::Severity::kNote;
+    return each.severity == MigrationFinding::Severity::kNote && !each.skipped;
   });
 }
 
@@ -145,9 +145,8 @@ std::string Readiness::Text() const {
                     finding.way == "both" ? "" : ", " + finding.way, kv::EscapeUnprintable(finding.cause));
     if (!finding.advice.empty()) text += fmt::format("  advice: {}\n", kv::EscapeUnprintable(finding.advice));
   }
-  if (!ready()) return text;
-  return text + (complete() ? "\nNo problems found.\n"
-                            : "\nThe check is incomplete: the notes say what was left out.\n");
+  if (!complete()) return text + "\nThe check is incomplete: the findings say what was left out.\n";
+  return ready() ? text + "\nNo problems found.\n" : text;
 }
 
 std::string Readiness::Json() const {

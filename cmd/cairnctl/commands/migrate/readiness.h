@@ -40,7 +40,7 @@ struct MigrationEstimate {
 
 // The result of `migrate check`.
 struct Readiness {
-  [[nodiscard]] bool ready() const;     // All findings are notes.
+  [[nodiscard]] bool ready() const;     // It is complete, and all findings are notes.
   [[nodiscard]] bool complete() const;  // No check was skipped.
   [[nodiscard]] std::string Text() const;
   [[nodiscard]] std::string Json() const;
