@@ -167,6 +167,14 @@ class KeyBrowserTest(PageTest):
         self.browser.refresh()
         self.expect("#key-value", f"Revision {first} was compacted")
 
+    def test_a_difference_that_gives_up_says_so(self):
+        first = self.put("a", "".join(f"same\nold {i}\n" for i in range(600)))
+        self.put("a", "".join(f"same\nnew {i}\n" for i in range(600)))
+        self.go(f"keys?key=a&diff={first}")
+        self.expect(".diff .skipped", "The comparison gave up")
+        self.expect("del", "old 599")
+        self.expect("ins", "new 0")
+
     def test_a_recreated_cluster_replaces_what_is_shown(self):
         self.put("a", "old")
         self.go("keys?key=a")
@@ -181,7 +189,7 @@ class KeyBrowserTest(PageTest):
 
     def test_an_empty_search_says_what_to_try(self):
         self.go("keys")
-        self.expect("#key-advice", "cairnctl put")
+        self.expect("#key-advice", f"cairnctl --endpoints=http://{self.node.client} put")
         self.put("/app/a")
         self.go("keys?prefix=app/")
         self.click("#key-advice a", "/app/")
@@ -328,6 +336,31 @@ class KeyBrowserTest(PageTest):
         self.go("leases?id=x")
         self.expect("#lease-error", "in place of a lease ID")
 
+    def test_a_lease_is_found_by_its_id(self):
+        for lease in (0xdb, 0x694d77aa9e38260f):
+            self.rpc.LeaseGrant(ID=lease, TTL=600)
+        self.put("db/primary", lease=0x694d77aa9e38260f)
+        for search, lease in (("694d77aa9e38260f", "694d77aa9e38260f"), ("00000000000000db", "db"),
+                              (str(0x694d77aa9e38260f), "694d77aa9e38260f"), ("219", "db"), ("db", "694d77aa9e38260f")):
+            self.go("leases")
+            self.expect("#lease-count", ["2 leases"])
+            self.submit(prefix=search)
+            self.expect("#leases th", [lease])
+
+    def test_a_store_that_the_user_may_not_read_is_not_called_empty(self):
+        root = enable(self.node)
+        root.Put(key=b"secret")
+        add_user(root, "app")
+        root.RoleRevokePermission(role="app", **prefix("app"))
+        root.RoleGrantPermission(name="app", perm={"permType": "READ", "key": b"cairn:right:on-call"})
+        self.go("keys")
+        self.submit(user="app", password=password("app"))
+        self.expect("#permission-note", "may not read any key")
+        root.RoleGrantPermission(name="app", perm=prefix("mine/"))
+        self.expect("#permission-note", "only what your roles may read")
+        self.expect("#key-count", ["No keys that you may read"])
+        self.assertNotIn("Write a key", "".join(self.texts("#key-advice")))
+
     def test_a_restricted_user(self):
         root = self.rpc = enable(self.node)
         add_user(root, "app", "READ")
@@ -352,7 +385,7 @@ class KeyBrowserTest(PageTest):
             self.put(key)
             deletion = self.delete(key)
         self.submit(prefix="shared/on")
-        self.expect("#keys a, #key-count, #keys-error", ["No keys"])
+        self.expect("#keys a, #key-count, #keys-error", ["No keys that you may read"])
         self.submit(prefix="shared/one")
         self.expect(SUMMARIES, [f"deleted at {deletion - 2}"])
         self.go("locks")
@@ -441,7 +474,7 @@ class KeyBrowserTest(PageTest):
         shown = self.map_in_page("(text) => [jsonBlock(indentJson(text)).textContent, indentJson(text.slice(0, -1))]", texts)
         for document, results in zip(documents, shown, strict=True):
             self.assertEqual(results, [json.dumps(document, indent=2), None])
-        pairs = [[rng.choices("abc", k=rng.randrange(12)) for _ in "ab"] for _ in range(2000)] + [[["a"] * 600, ["b"] * 600]]
+        pairs = [[rng.choices("abc", k=rng.randrange(12)) for _ in "ab"] for _ in range(2000)]
         for (before, after), lines in zip(pairs, self.map_in_page("(pair) => diffLines(...pair)", pairs), strict=True):
             self.assertEqual([[line["text"] for line in lines if line["sign"] != sign] for sign in "+-"], [before, after])
             self.assertEqual(sum(line["sign"] == " " for line in lines), common_length(before, after))

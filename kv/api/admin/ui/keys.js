@@ -46,7 +46,8 @@ function entryItem({name, keys, kv}, {prefix = "", from, key}) {
  */
 function noKeysAdvice(prefix) {
   if (readableRanges(prefix).length === 0) return [];  // permissionNote() says it.
-  if (!prefix) return ["Write a key, for example with ", make("code", {}, "cairnctl put greeting hello"), "."];
+  // To a user who may read only a part of it, a full store can look empty.
+  if (!prefix) return mayReadAll("") ? ["Write a key, for example with ", make("code", {}, ctlCommand("put greeting hello")), "."] : [];
   const other = prefix.startsWith("/") ? prefix.slice(1) : `/${prefix}`;
   return ["A search matches the start of a key, and its case. Shorten it, or try ",
     ...(other ? [link({view: "keys", prefix: other}, {class: "bytes"}, displayBytes(other)), " or "] : []), link({view: "keys"}, {}, "all keys"), "."];
@@ -110,7 +111,7 @@ class KeyBrowser {
   #showLevel({entries, next, total}, address) {
     const {prefix = "", from = ""} = address;
     if (next) this.#previousPages.set(next, from);
-    setText("key-count", total ? countOf(total, "key") : "No keys");
+    setText("key-count", total ? countOf(total, "key") : `No keys${mayReadAll(prefix) ? "" : " that you may read"}`);
     update(byId("key-advice"), entries.length ? [] : [note(...noKeysAdvice(prefix))]);
     update(byId("keys"), entries.map((entry) => entryItem(entry, address)));
     update(byId("key-pages"), pageLinks({view: "keys", prefix, from}, {previous: this.#previousPages.get(from), next}));

@@ -34,6 +34,9 @@ async function scanLeasedKeys(prefix, signal) {
 }
 
 /** @param {AbortSignal} signal */
+const scanUnlessAllReadable = (signal) => mayReadAll("") ? undefined : scanLeasedKeys("", signal);
+
+/** @param {AbortSignal} signal */
 const listLeases = async (signal) => ((await call("lease/leases", {}, signal)).leases ?? []).map(({ID}) => ID);
 
 /**
@@ -65,8 +68,9 @@ function showTable(kind, {rows, links, title, truncated, prefix}) {
   update(byId(`${kind}-pages`), links);
   byId(`${kind}-table`).hidden = rows.length === 0;
   const isEmptySearch = rows.length === 0 && Boolean(prefix);
+  const orId = kind === "lease" ? ", or a whole lease ID" : "";
   if (truncated) setText(`${kind}-count`, `${title} among the first ${count(KEYS_SCANNED_MAX)} keys. Enter a prefix to search others.`);
-  else setText(`${kind}-count`, isEmptySearch ? `${title}. A search matches the start of a key: shorten it, or clear it.` : title);
+  else setText(`${kind}-count`, isEmptySearch ? `${title}. A search matches the start of a key${orId}: shorten it, or clear it.` : title);
 }
 
 /**
@@ -94,10 +98,28 @@ function parseLeaseId(hex) {
   return String(BigInt.asIntN(64, BigInt(`0x${digits}`) * (sign ? -1n : 1n)));
 }
 
+/**
+ * The lease that a search names, in hexadecimal as in cairnctl's text, or in decimal as in JSON. Undefined if none has that ID.
+ * @param {Bytes} search @param {AbortSignal} signal
+ */
+async function findLease(search, signal) {
+  const text = search.trim();
+  const ids = /^-?[0-9a-f]{1,16}$/i.test(text) ? [parseLeaseId(text)] : [];
+  if (/^-?\d{1,19}$/.test(text)) ids.push(String(BigInt.asIntN(64, BigInt(text))));
+  for (const id of ids) {
+    if ((await call("lease/timetolive", {ID: id}, signal)).grantedTTL) return hexId(id);
+  }
+  return undefined;
+}
+
 /** @param {Address} address @param {AbortSignal} signal */
 async function refreshLeases(address, signal) {
-  const {prefix = "", from, id: selected} = address;
-  const scan = prefix || !mayReadAll("") ? await scanLeasedKeys(prefix, signal) : undefined;
+  const {from, prefix: search = ""} = address;
+  const matches = search && !address.id ? await scanLeasedKeys(search, signal) : undefined;
+  // Keys come first, because a prefix such as "db" is also a number.
+  const selected = address.id ?? (matches?.keysByLease.size === 0 ? await findLease(search, signal) : undefined);
+  const prefix = selected ? "" : search;
+  const scan = prefix ? matches : await scanUnlessAllReadable(signal);
   const all = selected ? [selected] : (scan ? [...scan.keysByLease.keys()] : await listLeases(signal)).map(hexId).sort();
   const page = pageOf(all, from);
   const rows = await readRows(page.names.map(parseLeaseId), (id) =>

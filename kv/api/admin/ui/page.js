@@ -2,7 +2,7 @@
 
 const SEARCH_DELAY_MILLISECONDS = 250;
 const NO_PASSWORD_ADVICE = "Check the name and the password. A user who has only a certificate cannot log in here; " +
-  "root can add one with a password: cairnctl user add admin && cairnctl user grant-role admin root.";
+  `root can add one with a password: ${ctlCommand("user add admin")} && ${ctlCommand("user grant-role admin root")}`;
 
 const keyBrowser = new KeyBrowser();
 let openView = new AbortController();
@@ -46,11 +46,17 @@ function showTitle() {
 }
 
 // Links to the same address on the other members. Each advertises its own URLs, so other schemes than HTTP's are left out.
+// A member that did not respond gets no link, but is named: it may be running if this one is cut off.
 function showOtherMembers() {
   const fragment = formatAddress(parseAddress(location.hash));
-  update(byId("other-members"), otherMembers.flatMap((report) =>
-    (report.member.clientURLs ?? []).filter((url) => /^https?:\/\//.test(url)).map((url) =>
-      make("a", {class: "button", href: `${url.replace(/\/$/, "")}/ui${fragment}`}, make("b", {}, nameOf(report)), ` ${url}`))));
+  /** @param {MemberReport} report */
+  const urlsOf = (report) => (report.member.clientURLs ?? []).filter((url) => /^https?:\/\//.test(url));
+  const [running, silent] = [true, false].map((responded) => otherMembers.filter((report) => Boolean(report.version) === responded));
+  update(byId("other-members"), running.flatMap((report) => urlsOf(report).map((url) =>
+    make("a", {class: "button", href: `${url.replace(/\/$/, "")}/ui${fragment}`}, make("b", {}, nameOf(report)), ` ${url}`))));
+  const names = silent.map((report) => [nameOf(report), ...urlsOf(report)].join(" ")).join(", ");
+  setText("silent-members", names && `Down, or cut off from this member: ${names}`);
+  setText("failover-title", running.length ? "Continue on another member" : "No other member is known to run");
 }
 
 // One search makes one entry in the browser's history, however many characters are typed.
@@ -83,7 +89,8 @@ async function askForLogin() {
   const leaderless = /^etcd_server_has_leader 0/m.test(metrics);
   byId("failover").hidden = Boolean(metrics) && !leaderless;
   if (leaderless) {
-    showVerdict("fail", "Critical", "This member has no leader", "A login needs a quorum. Try another member, or cairnctl doctor with a client certificate.");
+    showVerdict("fail", "Critical", "This member has no leader",
+      `A login needs a quorum. Try another member, or give a client certificate to ${ctlCommand("doctor")}`);
   } else {
     showVerdict("void", "Login required", "Log in to cairn", "Any user can see the status. Keys need read permission.");
   }

@@ -3,6 +3,7 @@
 // Both are kept with the token, because reading roles needs a quorum.
 const USER = "cairn-user";
 const READABLE = "cairn-readable";
+const RIGHTS = "cairn:right:";  // A permission for one key with this prefix grants a right, such as that of the person on call.
 
 /**
  * The readable parts of a prefix: sorted, and apart from each other.
@@ -21,12 +22,14 @@ function mayReadAll(prefix) {
 function permissionNote(prefix) {
   if (mayReadAll(prefix)) return "";
   if (readableRanges(prefix).length) return "You see only what your roles may read.";
-  return "Your roles may not read any key with this prefix. Log in as another user, or ask root for a role: cairnctl user grant-role USER ROLE.";
+  return `Your roles may not read any key${prefix ? " with this prefix" : ""}. Log in as another user, or ask root for a role: ` +
+    ctlCommand("user grant-role USER ROLE");
 }
 
 /** @param {Permission[]} permissions */
 function mergeReadPermissions(permissions) {
-  const ranges = permissions.filter(({permType}) => permType !== "WRITE").map(({key = "", range_end = ""}) => {
+  const onKeys = permissions.filter(({key = "", range_end}) => range_end || !atob(key).startsWith(RIGHTS));
+  const ranges = onKeys.filter(({permType}) => permType !== "WRITE").map(({key = "", range_end = ""}) => {
     const [start, end] = [atob(key), atob(range_end)];
     return {start, end: end === "\0" ? AFTER_ALL_KEYS : end || `${start}\0`};
   });

@@ -77,20 +77,21 @@ function shortestEditPath(before, after, limit) {
   return undefined;
 }
 
+/** @type {(sign: DiffLine["sign"], lines: Bytes[]) => DiffLine[]} */
+const marked = (sign, lines) => lines.map((text) => ({sign, text}));
+
 /**
- * Above `limit` changed lines, all lines count as replaced. It also compares words.
- * @param {Bytes[]} before @param {Bytes[]} after @returns {DiffLine[]}
+ * Null above `limit` changed lines. It also compares words.
+ * @param {Bytes[]} before @param {Bytes[]} after @returns {DiffLine[] | null}
  */
 function diffLines(before, after, limit = DIFF_EDITS_MAX) {
-  /** @param {DiffLine["sign"]} sign @param {Bytes[]} lines */
-  const marked = (sign, lines) => lines.map((text) => ({sign, text}));
   const runs = [];
   for (let path = shortestEditPath(before, after, limit); path; path = path.parent) {
     const {x = 0, y = 0} = path.parent ?? {};
     runs.push(marked(" ", before.slice(path.sign === "-" ? x + 1 : x, path.x)));
     if (path.sign) runs.push(marked(path.sign, [path.sign === "-" ? before[x] : after[y]]));
   }
-  return runs.length ? runs.reverse().flat() : [...marked("-", before), ...marked("+", after)];
+  return runs.length ? runs.reverse().flat() : null;
 }
 
 /**
@@ -127,7 +128,7 @@ function changedParts(text, partner) {
   while (tail > 0 && (text.charCodeAt(text.length - tail) & 0xc0) === 0x80) tail--;
   const [own, other] = [text, partner].map((each) => each.slice(start, each.length - tail).match(/[\w\x80-\xff]+|[^]/g) ?? []);
   const parts = [text.slice(0, start)];
-  const words = diffLines(own, other, DIFF_WORD_EDITS_MAX).filter(({sign}) => sign !== "+");
+  const words = diffLines(own, other, DIFF_WORD_EDITS_MAX)?.filter(({sign}) => sign !== "+") ?? marked("-", own);
   for (const {sign, text: word} of [...words, {sign: " ", text: text.slice(text.length - tail)}]) {
     if ((sign === " ") === (parts.length % 2 === 1)) parts[parts.length - 1] += word;
     else parts.push(word);
@@ -159,11 +160,16 @@ function diffBlock(before, after, {raw}) {
   if (before === after) return note("The values are the same.");
   const decoded = [before, after].map((value) => raw ? value : indentJson(value) ?? decodeKubernetes(value) ?? value);
   const [old, current] = (decoded[0] === decoded[1] ? [before, after] : decoded).map((value) => value ? value.split("\n") : []);
-  const lines = diffLines(old, current);
-  pairChangedLines(lines);
+  const shortest = diffLines(old, current);
+  const lines = shortest ?? [...marked("-", old), ...marked("+", current)];
+  if (shortest) pairChangedLines(lines);
   /** @param {number} i */
   const nearChange = (i) => lines.slice(Math.max(0, i - DIFF_CONTEXT_LINES), i + DIFF_CONTEXT_LINES + 1).some(({sign}) => sign !== " ");
   const block = make("div", {class: "bytes value diff"});
+  if (!shortest) {
+    block.append(make("div", {class: "skipped"}, `The comparison gave up after ${count(DIFF_EDITS_MAX)} changed lines. ` +
+      "All lines are shown as removed and added, also those that are the same."));
+  }
   let i = 0;
   for (let rows = 0, bytes = 0; i < lines.length && rows < DIFF_LINES_SHOWN && bytes < 2 * VALUE_BYTES_SHOWN; rows++) {
     const first = i;

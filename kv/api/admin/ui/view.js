@@ -69,3 +69,12 @@ function stamp(change) {
   return make("span", {class: "stamp"}, change?.unix_ms ? timeText(change.unix_ms) : "Time unknown",
     change?.lease_expiry ? ", by lease expiry" : null, ...(change?.user ? [", by ", bytesLabel(atob(change.user))] : []));
 }
+
+/**
+ * A command for this page's cluster, whichever one the reader's shell selects.
+ * @param {string} words Quoted for a shell.
+ */
+function ctlCommand(words) {
+  const url = /^[\w.:/-]+$/.test(location.origin) ? location.origin : `'${location.origin.replaceAll("'", "'\\''")}'`;
+  return `cairnctl --endpoints=${url} ${words}`;
+}
