@@ -123,7 +123,6 @@ absl::StatusOr<Settings> SettingsOfStart(const FlagValues& flags) {
 absl::StatusOr<Settings> SettingsAfterLoss(FlagValues flags, const LostStorage& lost) {
   flags.SetDefault("data-dir", lost.data_directory);
   CAIRN_ASSIGN_OR_RETURN(Settings settings, MakeSettings(flags, [](const std::string&) { return true; }));
-  settings.joins |= flags.Text("initial-cluster-state", "") == "existing";
   KeepOutOfDirectories(settings);
   return settings;
 }
@@ -134,6 +133,8 @@ int Start(const FlagValues& flags, ProgramName program, const std::optional<Lost
     for (const std::string& warning : flags.warnings()) PrintError(warning);
     return Usage(settings.status());
   }
+  // A member with data skips the flags of a first start, yet this one says what it would do without the data.
+  settings->joins |= flags.Text("initial-cluster-state", "") == "existing";
   settings->as_etcd = program == ProgramName::kEtcd;
   DisableDeadlockDetection();
   RaiseFileLimit();

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -259,6 +260,15 @@ void DescribePlatform(cairn::v1::MemberDetails& details) {
     details.set_pod_namespace(variable("NAMESPACE"));
   } else if (::getpid() == 1) {
     details.set_platform(cairn::v1::MemberDetails::CONTAINER);
+  }
+  details.set_unit(variable("CAIRN_UNIT"));
+  // A process that was only started from within a unit, such as ssh.service, is in its control group too, and
+  // stopping that unit would stop much more. A user's units are left out, since they need --user.
+  if (!details.unit().empty() || variable("SYSTEMD_EXEC_PID") != std::to_string(::getpid())) return;
+  std::ifstream groups("/proc/self/cgroup");
+  for (std::string line; std::getline(groups, line);) {
+    if (line.ends_with(".service") && !line.contains("/user@"))
+      details.set_unit(line.substr(line.rfind('/') + 1));
   }
 }
 

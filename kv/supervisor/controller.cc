@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "kv/model/ctl_command.h"
+#include "kv/model/text.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/assert.h"
 #include "raft/base/join_text.h"
@@ -142,16 +144,17 @@ absl::Status CheckNotRetired(const Members& members, const Applicant& applicant,
   });
   if (retired == members.retired.end() && (voter == nullptr || applicant.removed_member == raft::NodeId{}))
     return absl::OkStatus();
+  const std::string urls = ShellWord(JoinText(applicant.member.peer_urls, ","));
   if (voter == nullptr) {
     return absl::FailedPreconditionError(fmt::format(
-        "an operator has removed it (member {:x}), so it stays out; to bring it back, run 'cairnctl member "
-        "add {} --peer-urls {}'",
-        retired->id, applicant.member.name, JoinText(applicant.member.peer_urls, ",")));
+        "an operator has removed it (member {:x}), so it stays out; to bring it back, run `{}`", retired->id,
+        CtlCommand(members,
+                   fmt::format("member add {} --peer-urls {}", ShellWord(applicant.member.name), urls))));
   }
-  return absl::FailedPreconditionError(fmt::format(
-      "member {:x} at {} has taken its place, so it stays out; to move the member back, run 'cairnctl member "
-      "replace {} {}'",
-      voter->id, JoinText(voter->peer_urls, ","), voter->name, JoinText(applicant.member.peer_urls, ",")));
+  return absl::FailedPreconditionError(
+      fmt::format("member {:x} at {} has taken its place, so it stays out; to move the member back, run `{}`",
+                  voter->id, JoinText(voter->peer_urls, ","),
+                  CtlCommand(members, fmt::format("member replace {} {}", ShellWord(voter->name), urls))));
 }
 
 }  // namespace

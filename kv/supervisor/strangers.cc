@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "kv/model/ctl_command.h"
 #include "kv/model/text.h"
 
 namespace cairn::kv::supervisor {
@@ -24,8 +25,9 @@ SupervisorEvent EventOf(const Stranger& stranger, raft::NodeId self) {
                 "the other members do not admit this process, so it waits. If it is a copy, stop it, or "
                 "start it once with --force-new-cluster to make a separate cluster. If it is the member, "
                 "stop any other process of it, start all voters, and restart it; if its URL is not the "
-                "recorded one, run 'cairnctl member update {:x} --peer-urls {}'",
-                self, url),
+                "recorded one, run `{}`",
+                CtlCommand("", fmt::format("member update {:x} --peer-urls {}", self,
+                                           stranger.url().empty() ? "URL" : ShellWord(url)))),
             .evidence = stranger.evidence()};
   }
   SupervisorEvent event{

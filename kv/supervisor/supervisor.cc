@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/model/ctl_command.h"
 #include "kv/model/text.h"
 #include "kv/supervisor/reports.h"
 #include "raft/base/assert.h"
@@ -298,9 +299,10 @@ void Supervisor::CheckAddress(const Step& step) {
   address_ = Address::kDiffers;
   step.acts.events.push_back(
       {.is_warning = true,
-       .text = fmt::format("no peer reaches this member at its recorded URL; if it has moved, run 'cairnctl "
-                           "member update {:x} --peer-urls {}'",
-                           step.self(), JoinText(options_.peer_urls, ",")),
+       .text = fmt::format(
+           "no peer reaches this member at its recorded URL; if it has moved, run `{}`",
+           CtlCommand(*step.facts.members, fmt::format("member update {:x} --peer-urls {}", step.self(),
+                                                       ShellWord(JoinText(options_.peer_urls, ","))))),
        .evidence = std::move(evidence)});
 }
 

@@ -230,7 +230,7 @@ class OnlyCairnTest(EverydayTest):
             output = process.stdout.read()
         self.assertEqual(process.returncode, -15)
         self.assertRegex(output, r"stopped at line \d+.*\n.*\nImported \d+ keys")
-        self.sh(re.search(r"cairnctl undo .*", output)[0].replace("undo", "undo --yes"))
+        self.sh(re.search(r"cairnctl --endpoints=\S+ undo .*", output)[0].replace(" undo ", " undo --yes "))
         self.assertEqual(self.stored(), before)
 
 

@@ -148,7 +148,7 @@ def normalised(tool, output, status=False):
     if tool.name == "etcdctl":
         output = as_etcdctl_34(output)
     output = output.replace(tool.prefix.encode(), b"@").replace(tool.shared.encode(), b"@").replace(f'for "{tool.name}"'.encode(), b'for "THE TOOL"')
-    output = output.replace(f"Delete with {tool.name} ".encode(), b"Delete with THE TOOL ")
+    output = re.sub(rf"Delete with {tool.name} (--endpoints=\S+ )?".encode(), b"Delete with THE TOOL ", output)
     output = output.replace(b"".join(b"\\x%02x" % b for b in tool.prefix.encode()), b"@")
     for lease in tool.leases:
         output = output.replace(lease.encode(), b"LEASE").replace(b"%d" % int(lease, 16), b"LEASE")

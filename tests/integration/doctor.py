@@ -15,6 +15,10 @@ from programs import run_program
 PROBLEMS_FOUND = 7
 # A busy machine causes these by itself, and they last for minutes.
 CAUSED_BY_LOAD = {"slow-disk", "election-churn", "overload"}
+# The tests' members keep the state `new`.
+ALWAYS = {"state-new"}
+# No unit runs them, so they have to be told which one the mock below stands for.
+os.environ["CAIRN_UNIT"] = "cairnd.service"
 
 # The test takes the place of systemd. The other two programs only show things, and may not be installed.
 HOST_PROGRAMS = """
@@ -111,7 +115,7 @@ class DoctorCase(unittest.TestCase):
                 return None
             report = json.loads(done.stdout)
             found = {finding["check"] for finding in report["findings"]}
-            return report if set(checks) <= found <= {*checks, *CAUSED_BY_LOAD} else None
+            return report if set(checks) <= found <= {*checks, *CAUSED_BY_LOAD, *ALWAYS} else None
 
         report = wait_for(matching_report, lambda: f"{checks}, but got\n{done.stdout}{done.stderr}", seconds=60)
         healthy = all(finding["severity"] == "note" for finding in report["findings"])

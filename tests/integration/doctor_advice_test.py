@@ -45,8 +45,9 @@ class DoctorAdviceTest(DoctorCase):
         nodes = self.fill_quota(lambda: os.urandom(8))
         alarm, _ = self.expect(nodes[0], ["alarm", "quota"])
         self.assertIn("a compaction alone will not help", alarm["advice"])
-        for node in nodes:
-            self.follow(alarm, node)
+        for node, line in zip(nodes, alarm["command"].splitlines(), strict=True):
+            wait_for(lambda: self.doctor(nodes[0], f"--without={node.name}").returncode == 0, "the last restart to end")
+            self.follow({"command": line}, node)
         self.assert_takes_puts(nodes)
 
     def test_quota_after_keys_were_deleted_and_compacted(self):

@@ -8,6 +8,7 @@ import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from doctor import DoctorCase
 from programs import succeeds
+from rpc import Rpc
 
 RELEASED = os.environ.get("RELEASED_CAIRND")
 
@@ -25,6 +26,18 @@ class DoctorSetupTest(DoctorCase):
         for node in others:
             self.systemctl("restart", node)
         self.expect(first, [])
+
+    @unittest.skipUnless(succeeds("unshare", "-rm", "true"), "no user namespaces")
+    def test_a_member_names_only_a_unit_whose_main_process_it_is(self):
+        for group, main, unit in (("system.slice/etcd.service", "$$", b"etcd.service"), ("system.slice/ssh.service", "1", b""),
+                                  ("user.slice/user@1000.service/app.slice/etcd.service", "$$", b"")):
+            cluster = Cluster(cairnd_from_environment(), nodes=1)
+            node, = cluster.nodes
+            (cluster.directory / "cgroup").write_text(f"0::/{group}\n")
+            script = f'unset CAIRN_UNIT; mount --bind "$0" /proc/$$/cgroup && SYSTEMD_EXEC_PID={main} exec "$@"'
+            node.wrapper = ["unshare", "-rm", "sh", "-c", script, cluster.directory / "cgroup"]
+            with cluster:
+                self.assertEqual(Rpc(node.client).Diagnose().members[0].details.unit, unit)
 
     @unittest.skipUnless(succeeds("unshare", "-rn", "true"), "no user namespaces")
     def test_wildcard_listeners_without_tls(self):

@@ -35,7 +35,8 @@ class DoctorTest(DoctorCase):
         nodes = self.start()
         done = wait_for(lambda: (run := self.doctor(nodes[0])).returncode == 0 and run, "exit code 0", seconds=90)
         self.assertRegex(done.stdout, r"^( *[0-9a-f]+  (leader|follower) +n\d  \S+\n){3}\n"
-                                      r"Failure tolerance: 1 of 3 voters may fail.\n\nNo problems found.\n$")
+                                      r"Failure tolerance: 1 of 3 voters may fail.\n\n"
+                                      r"NOTE \[state-new\] .*: n1, n2, n3\n(  .*\n){3}\nNo problems found.\n$")
         self.assertEqual(done.stdout.count(f"  {VERSION}\n"), 3)
         members = json.loads(self.doctor(nodes[0], "-w", "json").stdout)["members"]
         self.assertEqual([member["release"] for member in members], [VERSION] * 3)
@@ -46,6 +47,19 @@ class DoctorTest(DoctorCase):
         self.assertIn("leader", self.follow(finding, nodes[0]))
         self.assertRegex(self.doctor(nodes[0]).stdout,
                          r"\nWARNING \[election-churn\] .+\n  evidence: n\d saw \d+ leader .+\n  advice: .+\n  command: .+\n")
+
+    def test_the_state_new_is_noted_until_it_is_changed(self):
+        first, *others = self.start()
+        for node in others:
+            node.joins = self.cluster.founders
+            self.systemctl("restart", node)
+        wait_for(lambda: "NOTE [state-new] n1 would found" in self.doctor(first).stdout, "a note about n1 alone")
+
+    def test_the_status_page_names_its_own_cluster(self):
+        node, = self.start(nodes=1)
+        Rpc(node.client).Alarm(action="ACTIVATE", alarm="NOSPACE")
+        self.follow({"command": Rpc(node.client).Diagnose().merged_findings[0].command}, node)
+        self.assertEqual(list(Rpc(node.client).Alarm().alarms), [])
 
     def test_whether_a_member_can_stop(self):
         first, _, third = self.start()

@@ -34,7 +34,8 @@ class StatusPageTest(PageTest):
         self.assertEqual(len(self.texts("figure > svg > .curve[d^=M]")), 3 + 1 + 3)  # Only n1 has request latencies.
         rpc.Alarm(action="ACTIVATE", alarm="NOSPACE")
         self.expect("#figures b", "NOSPACE")
-        self.expect("[data-check=alarm] code", ["cairnctl alarm disarm"])
+        urls = ",".join(f"http://{node.client}" for node in self.cluster.nodes)
+        self.expect("[data-check=alarm] code", [f"cairnctl --endpoints={urls} alarm disarm"])
         for node in self.cluster.nodes[1:]:
             node.kill()
         self.browser.refresh()
@@ -51,7 +52,7 @@ class StatusPageTest(PageTest):
         node = self.cluster.nodes[0]
         enable(node).UserAdd(name="roleless", password="p")
         self.submit(user="roleless", password="wrong")
-        self.expect("#login-advice", "cairnctl user add")
+        self.expect("#login-advice", f"cairnctl --endpoints=http://{node.client} user add")
         self.submit(user="roleless", password="p")
         self.click("#views a", "Keys")
         self.expect("p", "ask root for a role")
@@ -107,6 +108,15 @@ class StatusPageTest(PageTest):
         self.origin = f"http://{self.cluster.nodes[2].client}/"
         wait_for(lambda: self.browser.current_url == f"{self.origin}ui#keys?key=app/k", "the other member's page")
         self.expect(".value", ["v"])
+
+    def test_a_member_that_is_down_is_not_offered(self):
+        self.open(Cluster(cairnd_from_environment()))
+        first, second, _ = self.cluster.nodes
+        second.kill()
+        self.expect("#members .unreachable", ["unreachable"])
+        first.kill()
+        self.expect("#failover b", ["n3"])
+        self.expect("#silent-members", f"n2 http://{second.client}")
 
     def test_a_page_of_another_site_neither_reads_nor_writes_unless_it_is_listed(self):
         site = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), OtherSite))

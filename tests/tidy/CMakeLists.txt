@@ -12,6 +12,8 @@ add_test(NAME tidy.links
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.manual
   COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/manual.py ${CMAKE_SOURCE_DIR})
+add_test(NAME tidy.printed_commands
+  COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/printed_commands.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.cycles
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cycles.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.namespaces
@@ -21,7 +23,7 @@ add_test(NAME tidy.deadlines
 add_test(NAME tidy.threads
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/threads_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy.cycles tidy.deadlines tidy.links tidy.manual tidy.includes tidy.sabotage tidy.one_definition tidy.unused_usings
-  tidy.namespaces tidy.replacements tidy.threads PROPERTIES TIMEOUT 30 LABELS tidy)
+  tidy.namespaces tidy.printed_commands tidy.replacements tidy.threads PROPERTIES TIMEOUT 30 LABELS tidy)
 
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/connect_diagnosis.h"
 #include "kv/config/srv_records.h"
@@ -126,8 +127,13 @@ absl::Status CommandContext::Report(const absl::Status& failure) {
   std::string text = fmt::format("Error: {}\n", absl::StrReplaceAll(status.message(), {{"\n", "\n    "}}));
   const std::string endpoint = kv::client::EndpointOf(status);
   std::string advice = kv::client::AdviceOf(status);
-  if (advice.empty()) advice = AdviceForRejection(MessageOf(status));
   const bool at_destination = endpoint.ends_with(kDestinationSuffix);
+  if (advice.empty()) {
+    const auto flags =
+        client_ == nullptr || at_destination ? kv::diagnosis::ConnectionFlags() : ConnectionFlagsOf(options_);
+    advice =
+        absl::StrReplaceAll(AdviceForRejection(MessageOf(status)), {{"`cairnctl ", "`" + flags.Ctl("")}});
+  }
   if (at_destination) {
     advice = absl::StrReplaceAll(advice, {{"--user", "--dest-user"},
                                           {"--password", "--dest-password"},

@@ -102,8 +102,10 @@ absl::Status CheckFollowable(const EtcdMemberList& cluster, const Comparison& re
   // Every member forwards renewals and reads of a TTL to the leader.
   const Group* const leader = GroupOf(member->status.leader(), result.lease_groups);
   if (leader == nullptr || leader == GroupOf(member->id, result.lease_groups)) return absl::OkStatus();
-  return absl::FailedPreconditionError(fmt::format(
-      "etcd's leader has other leases than --trust-etcd-member: run `etcdctl move-leader {:x}`", member->id));
+  return absl::FailedPreconditionError(
+      fmt::format("etcd's leader has other leases than --trust-etcd-member: run `etcdctl "
+                  "--endpoints=LEADER-URL move-leader {:x}`",
+                  member->id));
 }
 
 }  // namespace cairn::kv::etcd::compare

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "kv/etcd/format/etcd_wal.h"
+#include "kv/model/text.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
@@ -119,7 +120,7 @@ absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const 
   return absl::FailedPreconditionError(fmt::format(
       "{} may be incomplete: {}. Start etcd, run `etcdctl snapshot save FILE`, and give FILE. To accept "
       "losing the latest writes instead, run `cairnctl snapshot restore {} --skip-hash-check`",
-      path.string(), MessageOf(complete), file));
+      path.string(), MessageOf(complete), ShellWord(file)));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "kv/integrity/quarantine.h"
 #include "kv/integrity/state_comparison.h"
 #include "kv/membership/publisher.h"
+#include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"
@@ -39,7 +40,10 @@ class Jobs final : public Part {
   void Extend(ApiDependencies& api) override {
     api.cluster.confirm_start = std::bind_front(&Jobs::ConfirmStart, this);
   }
-  void Describe(cairn::v1::MemberDetails& details) const override { details.set_stuck_lease(stuck_lease_); }
+  void Describe(cairn::v1::MemberDetails& details) const override {
+    details.set_stuck_lease(stuck_lease_);
+    details.set_may_found(!member_.settings.joins && !member_.settings.found_before);
+  }
   [[nodiscard]] bool IsReady() const override {
     return publisher_.done() || storage_.corruption_state().is_corrupt();
   }
@@ -66,7 +70,8 @@ class Jobs final : public Part {
     };
     for (const LeaseId id : storage_.expiry_claims().Step(now, price)) {
       expiry_warning_.Log(
-          fmt::format("`cairnctl lease revoke -- {:x}` says how to delete them in parts", id.value()));
+          fmt::format("`{}` says how to delete them in parts",
+                      CtlCommand(*database_.members(), fmt::format("lease revoke -- {:x}", id.value()))));
       stuck_lease_ = id.value();
       stuck_at_ = now;
     }

@@ -28,7 +28,7 @@ void CheckOverload(const MemberReport& member, const Commands& commands, Finding
 
 // Sentences that name the cause of another finding, with a leading space; empty if it is unknown.
 std::string WatchLagEvidence(const MemberReport& member);
-std::string LargestPrefixEvidence(const Reports& all);
+std::string LargestPrefixEvidence(const Reports& all, const Commands& commands);
 std::string BestSurvivorEvidence(const Reports& all);
 
 // Whether an entry is known to be committed that no member that responds has.
@@ -50,7 +50,7 @@ void CheckPrefixQuotaSetup(const Reports& all, const PrefixQuotas& quotas, const
 Finding RaisedAlarm(const Reports& all, const std::string& type);
 
 // These two functions also serve a client that has no reports.
-Finding NoQuorum(const std::string& evidence);
+Finding NoQuorum(const std::string& evidence, const Commands& commands);
 Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDetails::Certificate& certificate,
                           const Commands& commands);
 

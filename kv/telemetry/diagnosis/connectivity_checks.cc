@@ -23,7 +23,8 @@ void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
   const auto running = count([&](const MemberReport& each) { return IsListening(all, each); });
   Finding& finding = out.emplace_back(NoQuorum(
       fmt::format("No member that reported knows a leader. Voters that respond: {} of {}; a quorum is {}.",
-                  running, voters, quorum)));
+                  running, voters, quorum),
+      commands));
   finding.evidence += BestSurvivorEvidence(all);
   if (count([&](const MemberReport& each) { return !HasLostData(all, each); }) < quorum) {
     finding.advice = "Too many voters have lost their data. See \"Recover from lost quorum\" in the runbook.";
@@ -38,8 +39,6 @@ void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
     finding.advice =
         "Enough voters run, so the other findings name the cause. Without any, an election is in progress.";
     finding.command = commands.Ctl("endpoint status -w table");
-  } else {
-    finding.command = commands.ListProcesses();
   }
 }
 
@@ -166,7 +165,7 @@ void CheckLag(const Reports& all, const MemberReport& member, const Commands& co
 
 }  // namespace
 
-Finding NoQuorum(const std::string& evidence) {
+Finding NoQuorum(const std::string& evidence, const Commands& commands) {
   return {.check = "no-quorum",
           .severity = Severity::kCritical,
           .cause = "There is no quorum: writes and linearizable reads fail",
@@ -174,7 +173,7 @@ Finding NoQuorum(const std::string& evidence) {
           .advice =
               "Ask another member too, in case only this one is cut off. Start or reconnect the missing "
               "voters. If a majority is lost for good, see \"Recover from lost quorum\" in the runbook.",
-          .command = "systemctl start cairnd"};
+          .command = commands.StartMissingMembers()};
 }
 
 void CheckConnectivity(const Reports& all, const Commands& commands, Findings& out) {

@@ -66,10 +66,10 @@ Finding MergeGroup(const Findings& group) {
       MergePart(group, &Finding::evidence, " ", [](const std::string& evidence, const std::string& names) {
         return names.empty() ? evidence : fmt::format("[{}] {}", names, evidence);
       });
-  // Quoted, because an interactive zsh has no comments.
+  // An interactive zsh has no comments, and would pass a label to the command. `:` ignores its arguments.
   merged.command =
       MergePart(group, &Finding::command, "\n", [](const std::string& command, const std::string& names) {
-        return fmt::format("{}  # {}", command, ShellWord(names));
+        return fmt::format(": on {}; {}", ShellWord(names), command);
       });
   return merged;
 }

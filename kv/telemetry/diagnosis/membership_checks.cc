@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
 #include "raft/base/join_text.h"
 
@@ -15,7 +16,8 @@ namespace {
 
 using Stranger = cairn::v1::MemberDetails::Stranger;
 
-Finding FindingOf(const Reports& all, const MemberReport& witness, const Stranger& stranger) {
+Finding FindingOf(const Reports& all, const MemberReport& witness, const Stranger& stranger,
+                  const Commands& commands) {
   const MemberReport* const member = FindReport(all, stranger.member());
   const std::string name = member != nullptr ? DisplayName(*member) : fmt::format("{:x}", stranger.member());
   Finding finding{.check = "copy",
@@ -29,9 +31,8 @@ Finding FindingOf(const Reports& all, const MemberReport& witness, const Strange
     finding.advice = fmt::format(
         "The members do not admit it. Stop it, or start it once with --force-new-cluster to make a separate "
         "cluster of it. If it is the member, stop any other process of {}, start all voters, and record a "
-        "new "
-        "URL with 'cairnctl member update {:x} --peer-urls URL'.",
-        name, stranger.member());
+        "new URL with `{}`.",
+        name, commands.Ctl(fmt::format("member update {:x} --peer-urls URL", stranger.member())));
   } else if (stranger.kind() == Stranger::NAMESAKE) {
     finding.cause = fmt::format("Another process has the name of {}, and waits to take its place", name);
     finding.advice = "Stop one of the two. Otherwise it replaces the member once that is down for 10 s.";
@@ -53,20 +54,21 @@ void CheckStrangers(const Reports& all, const Commands& commands, Findings& out)
     const cairn::v1::MemberDetails& details = member.details();
     for (const Stranger& stranger : details.strangers()) {
       if (!reported.emplace(stranger.kind(), stranger.member(), stranger.url()).second) continue;
-      out.push_back(FindingOf(all, member, stranger));
+      out.push_back(FindingOf(all, member, stranger, commands));
       out.back().command = commands.Log(member);
     }
     if (details.address_problem().empty()) continue;
     const std::string name = DisplayName(member);
+    const auto& urls = details.advertised_peer_urls();
     out.push_back({.check = "address-differs",
                    .members = {name},
                    .cause = fmt::format("No peer reaches {} at its recorded URL", name),
                    .evidence = fmt::format("It says: {}.", details.address_problem()),
                    .advice = fmt::format(
-                       "If it has moved, run 'cairnctl member update {:x} --peer-urls {}'. If it is a copy, "
-                       "stop it. Otherwise check the name resolution and the firewall.",
-                       member.member().id(),
-                       details.advertised_peer_urls().empty() ? "URL" : details.advertised_peer_urls(0)),
+                       "If it has moved, run `{}`. If it is a copy, stop it. Otherwise check the name "
+                       "resolution and the firewall.",
+                       commands.Ctl(fmt::format("member update {:x} --peer-urls {}", member.member().id(),
+                                                urls.empty() ? "URL" : ShellWord(JoinText(urls, ","))))),
                    .command = commands.Ctl("member list -w table")});
   }
 }

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -12,6 +14,18 @@ bool AnyLinkTo(const Reports& all, const MemberReport& member, auto holds) {
     const auto* const link = LinkOf(other, member);
     return link != nullptr && holds(*link);
   });
+}
+
+constexpr std::int64_t kMaxRevisionBits = 1 << 18;
+
+std::vector<Revision> UnforwardedOf(const cairn::v1::MemberDetails::Takeover& takeover) {
+  std::vector<Revision> revisions;
+  const std::string& bits = takeover.unforwarded();
+  for (std::size_t i = 0; i < 8 * bits.size(); ++i) {
+    if ((static_cast<unsigned char>(bits[i / 8]) >> (i % 8) & 1) != 0)
+      revisions.emplace_back(takeover.first_unforwarded() + static_cast<std::int64_t>(i));
+  }
+  return revisions;
 }
 
 }  // namespace
@@ -113,6 +127,31 @@ Lag LagOf(const Reports& all, const MemberReport& member) {
     if (link != nullptr && link->match() > 0) lag.reached = std::min(lag.reached, link->match());
   }
   return lag;
+}
+
+void SetUnforwarded(const std::vector<Revision>& revisions, cairn::v1::MemberDetails::Takeover& takeover) {
+  if (revisions.empty()) return;
+  const std::int64_t last = revisions.back().value();
+  const std::int64_t first = std::max(revisions.front().value(), last - kMaxRevisionBits + 1);
+  std::string bits(static_cast<std::size_t>(last - first) / 8 + 1, '\0');
+  for (const Revision revision : revisions) {
+    if (revision.value() < first) continue;
+    const auto i = static_cast<std::size_t>(revision.value() - first);
+    bits[i / 8] = static_cast<char>(bits[i / 8] | 1 << (i % 8));
+  }
+  takeover.set_first_unforwarded(first);
+  takeover.set_unforwarded(std::move(bits));
+}
+
+std::vector<Revision> DirectWrites(const Reports& all) {
+  std::optional<std::vector<Revision>> direct;
+  for (const MemberReport& member : all) {
+    if (!IsRunning(all, member) || member.details().takeover().lacks_flag()) continue;
+    std::vector<Revision> own = UnforwardedOf(member.details().takeover());
+    if (direct) std::erase_if(own, [&](Revision each) { return !std::ranges::binary_search(*direct, each); });
+    direct = std::move(own);
+  }
+  return std::move(direct).value_or(std::vector<Revision>());
 }
 
 void FillGaps(const Reports& other, Reports& reports) {

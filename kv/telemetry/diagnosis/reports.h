@@ -2,9 +2,11 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/model/prefix_quota.h"
+#include "kv/model/revision.h"
 
 // Queries over the member reports, shared by the checks.
 namespace cairn::kv::diagnosis {
@@ -52,6 +54,15 @@ struct Lag {
   std::uint64_t due = 0;
 };
 Lag LagOf(const Reports& all, const MemberReport& member);
+
+// Records the revisions of a followed etcd that a member has not forwarded, or the latest of them if they are
+// very many. REQUIRES: they ascend.
+void SetUnforwarded(const std::vector<Revision>& revisions, cairn::v1::MemberDetails::Takeover& takeover);
+
+// The revisions that no member has forwarded, and that therefore came from clients of etcd, ascending. Empty
+// if a running member does not say. The last writes that a member forwarded before it went down count as
+// direct.
+std::vector<Revision> DirectWrites(const Reports& all);
 
 // Takes from `other` the parts that `reports` lacks. Adds no members.
 void FillGaps(const Reports& other, Reports& reports);

@@ -28,7 +28,7 @@ void CheckElections(const Reports& all, const Commands& commands, Findings& out)
                        most->details().leader_changes(), kChurnWindow.count(), most->status().raftterm()),
        .advice =
            "Look for restarts, CPU starvation and packet loss. On a slow network, raise --election-timeout.",
-       .command = commands.under_systemd() ? "journalctl -u cairnd --since -10min" : commands.Log(*most)});
+       .command = commands.Log(*most)});
 }
 
 void CheckVersions(const Reports& all, const Commands& commands, Findings& out) {
@@ -113,14 +113,15 @@ void CheckEndpoints(const Reports& all, const ClientView& client, const Commands
   }
 }
 
-void CheckLoginQuorum(const ClientView& client, Findings& out) {
+void CheckLoginQuorum(const ClientView& client, const Commands& commands, Findings& out) {
   const auto found =
       std::ranges::find(client.failed_endpoints, "etcdserver: no leader", &ClientView::FailedEndpoint::error);
   if (found == client.failed_endpoints.end()) return;
   out.push_back(
       NoQuorum(fmt::format("{} knows no leader. A password login needs one, so nothing else was checked; a "
                            "client certificate does not.",
-                           found->name)));
+                           found->name),
+               commands));
 }
 
 }  // namespace
@@ -131,7 +132,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
   *cluster.mutable_quotas() = ClusterQuotas(all);
   Findings findings;
   if (all.empty()) {
-    CheckLoginQuorum(client, findings);
+    CheckLoginQuorum(client, commands, findings);
   } else {
     CheckConnectivity(all, commands, findings);
     CheckDeclaredSize(all, commands, findings);

@@ -1,5 +1,5 @@
 // What the production checklist asks for. A cluster that listens only on loopback is exempt, but for its
-// audit log.
+// audit log and the initial state of several members.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -74,6 +74,23 @@ void CheckAudit(const Reports& all, const Commands& commands, Findings& out) {
        .command = commands.EndpointStatus()});
 }
 
+// Only a note, since the member cannot see that its settings have been changed for the next start.
+void CheckInitialState(const Reports& all, const MemberReport& member, const Commands& commands,
+                       Findings& out) {
+  const bool is_trial = commands.local() || (all.size() == 1 && !member.details().has_exposure());
+  if (!member.details().may_found() || member.status().leader() == 0 || is_trial) return;
+  const std::string name = DisplayName(member);
+  out.push_back(
+      {.check = "state-new",
+       .severity = Severity::kNote,
+       .members = {name},
+       .cause = name + " would found an empty cluster if disks were lost",
+       .summary = "Members would found an empty cluster if disks were lost",
+       .evidence = "The cluster exists, but the member was started with --initial-cluster-state=new.",
+       .advice = "Set the state to existing. That needs no restart, but this note stays until the next.",
+       .command = commands.ShowSettings(member)});
+}
+
 // Only notes: a cluster may trust all its certificates, and be backed up and watched from outside.
 void CheckOmissions(const Reports& all, const Commands& commands, Findings& out) {
   const auto any = [&all](auto holds) {
@@ -117,6 +134,7 @@ void CheckOmissions(const Reports& all, const Commands& commands, Findings& out)
 void CheckSetup(const Reports& all, const Commands& commands, Findings& out) {
   for (const MemberReport& member : all) {
     if (member.details().has_exposure()) CheckOpenPorts(member, commands, out);
+    CheckInitialState(all, member, commands, out);
   }
   CheckAudit(all, commands, out);
   CheckOmissions(all, commands, out);

@@ -41,17 +41,17 @@ std::string DiscardHistory(const Reports& all, const Commands& commands) {
 // Ends with the alarm, which returns unless every store is below its quota by then.
 Commands::Remedy QuotaRemedy(const Reports& all, const Commands& commands) {
   const std::string disarm = commands.Ctl("alarm disarm");
-  const std::string then_disarm = HasStatusError(all, "alarm:NOSPACE") ? " && " + disarm : "";
+  const bool has_alarm = HasStatusError(all, "alarm:NOSPACE");
   const auto any = [&](auto holds) { return std::ranges::any_of(all, holds); };
   if (any([](const MemberReport& each) { return IsNearBackendQuota(SizeWithoutHistory(each), each); })) {
     std::int64_t largest = 0;
     for (const MemberReport& each : all)
       largest = std::max({largest, each.status().dbsize(), each.details().quota_bytes()});
-    return {.advice =
-                "The current keys fill the quota, so a compaction alone will not help. Delete keys, or run "
-                "the command on each host, one after the other. If a flag or a configuration file sets "
-                "--quota-backend-bytes, raise it there.",
-            .command = commands.RestartWithQuota(2 * std::min(largest, std::int64_t{1} << 60)) + then_disarm};
+    Commands::Remedy remedy =
+        commands.RaiseQuota(2 * std::min(largest, std::int64_t{1} << 60), has_alarm ? disarm : "");
+    remedy.advice.insert(
+        0, "The current keys fill the quota, so a compaction alone will not help. Delete keys, or ");
+    return remedy;
   }
   // The size and the quota of a member without details are not both known.
   if (any([](const MemberReport& each) {
@@ -60,7 +60,7 @@ Commands::Remedy QuotaRemedy(const Reports& all, const Commands& commands) {
     return {.advice =
                 "Discard the history; watchers that are behind must list again. To keep less of it, lower "
                 "--auto-compaction-retention. If the store stays full, raise --quota-backend-bytes.",
-            .command = DiscardHistory(all, commands) + then_disarm};
+            .command = DiscardHistory(all, commands) + (has_alarm ? " && " + disarm : "")};
   }
   return {.advice = "The stores have space again. The alarm stays until it is disarmed.", .command = disarm};
 }
@@ -76,7 +76,7 @@ void CheckBackendQuota(const Reports& all, const MemberReport& member, const Com
                  .summary = "Stores use over 80 % of their quota",
                  .evidence = fmt::format("{} of {}.{}{}", Mebibytes(member.status().dbsize()),
                                          Mebibytes(member.details().quota_bytes()), SizeEvidence(member),
-                                         LargestPrefixEvidence(all)),
+                                         LargestPrefixEvidence(all, commands)),
                  .advice = remedy.advice,
                  .command = remedy.command});
 }
@@ -97,7 +97,7 @@ void CheckFormerMember(const MemberReport& member, bool is_low, Findings& out) {
                                Mebibytes(details.disk_free_bytes())),
        .advice = "It holds the files from before the member joined again. Unless you want to examine "
                  "them, delete it on its host.",
-       .command = "rm -r " + ShellWord(folder)});
+       .command = Commands::OnHostOf(member, "rm -r " + ShellWord(folder))});
 }
 
 // Reads and the archive pin dead bytes in a healthy cluster too, so that is a finding only when space is
@@ -216,7 +216,7 @@ void CheckSpace(const Reports& all, const Commands& commands, Findings& out) {
     const Commands::Remedy remedy = QuotaRemedy(all, commands);
     Finding& finding = out.emplace_back(RaisedAlarm(all, "NOSPACE"));
     finding.cause = "The NOSPACE alarm is active, and puts are rejected";
-    finding.evidence += LargestPrefixEvidence(all);
+    finding.evidence += LargestPrefixEvidence(all, commands);
     finding.advice = remedy.advice;
     finding.command = remedy.command;
   }
@@ -242,7 +242,7 @@ void CheckPrefixUsage(const cairn::v1::QuotaUsage& quota, const Commands& comman
                        quota.keys(), quota.limit_keys() > 0 ? fmt::format(" of {}", quota.limit_keys()) : "",
                        quota.rejections(), quota.requests()),
        .advice = "Raise the quota, or delete keys. Deleted and overwritten values count as history until a "
-                 "compaction, which `cairnctl compaction` starts at once.",
+                 "compaction, which root can start at once.",
        .command = commands.Ctl("quota list")});
 }
 

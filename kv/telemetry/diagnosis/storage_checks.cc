@@ -68,7 +68,7 @@ void CheckRepairs(const MemberReport& member, Findings& out) {
        .command = "journalctl --dmesg --priority=warning"});
 }
 
-void CheckDiskLatency(const MemberReport& member, Findings& out) {
+void CheckDiskLatency(const MemberReport& member, const Commands& commands, Findings& out) {
   const auto& details = member.details();
   const bool slow = details.slow_log_writes() >= std::max<std::uint64_t>(3, details.log_writes() / 10);
   if ((!slow && !details.disk_stalled()) || !details.waiting_write().empty()) return;
@@ -91,11 +91,13 @@ void CheckDiskLatency(const MemberReport& member, Findings& out) {
         1000 * details.log_write_seconds() / static_cast<double>(details.log_writes()));
   }
   if (member.status().leader() == member.member().id())
-    finding.member_advice = name + " is the leader: consider `cairnctl move-leader`.";
+    finding.member_advice =
+        fmt::format("{} is the leader: consider `{}`.", name, commands.Ctl("move-leader NAME"));
   out.push_back(std::move(finding));
 }
 
-Commands::Remedy BackupRemedy(const cairn::v1::MemberDetails::Backups& backups, const Commands& commands) {
+Commands::Remedy BackupRemedy(const MemberReport& member, const Commands& commands) {
+  const auto& backups = member.details().backups();
   const auto mentions = [&](const char* part) { return backups.error().contains(part); };
   const std::string directory = ShellWord(backups.directory());
   if (mentions("has no leader")) {
@@ -105,7 +107,8 @@ Commands::Remedy BackupRemedy(const cairn::v1::MemberDetails::Backups& backups, 
   if (mentions("Permission denied") || mentions("Operation not permitted")) {
     return {
         .advice = "Give the member's user the directory.",
-        .command = fmt::format("mkdir -p {0} && chown {1} {0} && chmod u+rwx {0}", directory, backups.uid())};
+        .command = Commands::OnHostOf(member, fmt::format("mkdir -p {0} && chown {1} {0} && chmod u+rwx {0}",
+                                                          directory, backups.uid()))};
   }
   if (mentions("not enough space") || mentions("No space left") || mentions("quota exceeded")) {
     return {.advice = "Free space there, for instance by moving old backups away.",
@@ -131,7 +134,7 @@ void CheckBackups(const MemberReport& member, const Commands& commands, Findings
     return;
   const std::string name = DisplayName(member);
   const auto duration = [](std::int64_t seconds) { return absl::FormatDuration(absl::Seconds(seconds)); };
-  const Commands::Remedy remedy = BackupRemedy(backups, commands);
+  const Commands::Remedy remedy = BackupRemedy(member, commands);
   out.push_back({.check = "backup-failing",
                  .members = {name},
                  .cause = fmt::format("The scheduled backups of {} fail", name),
@@ -166,7 +169,7 @@ void CheckStorage(const Reports& all, const Commands& commands, Findings& out) {
   for (const MemberReport& member : all) {
     CheckCorruption(all, member, commands, out);
     CheckRepairs(member, out);
-    CheckDiskLatency(member, out);
+    CheckDiskLatency(member, commands, out);
     CheckBackups(member, commands, out);
   }
 }

@@ -16,11 +16,17 @@ namespace {
 constexpr std::int64_t kDaySeconds = 86'400;
 constexpr std::int64_t kExpiryWarningDays = 30;
 
+bool IsBesideAuthority(const cairn::v1::MemberDetails::Certificate& certificate) {
+  return !certificate.signing_directory().empty() && certificate.file().ends_with(".crt");
+}
+
 void CheckCertificates(const MemberReport& member, const Commands& commands, Findings& out) {
   const std::string name = DisplayName(member);
   const auto report = [&](const cairn::v1::MemberDetails::Certificate& certificate) {
     out.push_back(CertificateExpiry(name, certificate, commands));
     out.back().members = {name};
+    // Another cluster's host may have its CA in a directory of the same name.
+    if (IsBesideAuthority(certificate)) out.back().command = Commands::OnHostOf(member, out.back().command);
   };
   for (const auto& certificate : member.details().certificates()) {
     const std::int64_t warning = certificate.warning_seconds();
@@ -94,10 +100,10 @@ Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDeta
                            absl::UTCTimeZone())),
       .advice =
           "Renew it and overwrite the member's copy; it needs no restart, and its data is intact. With a CA "
-          "from `cairnctl cert init`, run the command where ca.key is.",
+          "from `cert init`, renew it where ca.key is.",
       .command = commands.RenewCertificates()};
   const std::filesystem::path file = certificate.file();
-  if (!certificate.signing_directory().empty() && file.extension() == ".crt") {
+  if (IsBesideAuthority(certificate)) {
     finding.advice = "Renew it with the key of the CA, which is beside it. The member needs no restart.";
     if (certificate.authority()) finding.advice += " Give the new file to all members and clients.";
     finding.command =
@@ -106,9 +112,9 @@ Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDeta
   } else if (certificate.authority()) {
     finding.advice =
         "It is a CA file. Renew the CA and give the new file to all members and clients; one from "
-        "`cairnctl cert init` is renewed by the command, where ca.key is. Or remove a CA that is no longer "
+        "`cert init` is renewed where ca.key is. Or remove a CA that is no longer "
         "used.";
-    finding.command += " ca";
+    finding.command = commands.RenewCertificates("ca");
   }
   return finding;
 }

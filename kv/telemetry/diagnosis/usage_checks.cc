@@ -113,7 +113,7 @@ std::string WatchLagEvidence(const MemberReport& member) {
       [](double lag) { return fmt::format("{:.0f} revisions", lag); });
 }
 
-std::string LargestPrefixEvidence(const Reports& all) {
+std::string LargestPrefixEvidence(const Reports& all, const Commands& commands) {
   const MemberReport& member = *std::ranges::max_element(
       all, {}, [](const MemberReport& each) { return usage::BytesOf(each.details().sizes().total()); });
   const cairn::v1::SizeReport& sizes = member.details().sizes();
@@ -121,16 +121,16 @@ std::string LargestPrefixEvidence(const Reports& all) {
   if (total == 0) return "";
   if (!sizes.unfinished() && std::cmp_less(total, member.status().dbsize() / 10))
     return fmt::format(
-        " Keys and their history take only {} bytes. The rest is leases, which `cairnctl lease list` counts, "
+        " Keys and their history take only {} bytes. The rest is leases, which `{}` counts, "
         "or removed data.",
-        total);
+        total, commands.Ctl("lease list"));
   std::vector<std::string> parts;
   for (const cairn::v1::PrefixSize& size : sizes.largest())
     parts.push_back(fmt::format("{} ({} %)", ShellWord(size.prefix()), 100 * usage::BytesOf(size) / total));
   if (!sizes.unfinished())
     return fmt::format(" Largest prefixes, with their history: {}.", JoinText(parts, ", "));
-  return fmt::format(" Largest prefixes in the {} MiB scanned so far: {}; `cairnctl du` scans all.",
-                     total >> 20, JoinText(parts, ", "));
+  return fmt::format(" Largest prefixes in the {} MiB scanned so far: {}; `{}` scans all.", total >> 20,
+                     JoinText(parts, ", "), commands.Ctl("du"));
 }
 
 cairn::v1::LoadReport ClusterLoad(const Reports& all) {

@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/commands/diagnose/pacer.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/perf_report.h"
+#include "kv/model/text.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"
 
@@ -131,8 +133,10 @@ absl::Status CheckPrefixIsEmpty(CommandContext& context, const CheckPerfFlags& f
   CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
                          context.client().kv().Get(request, context.call_options()));
   if (found.kvs().empty()) return absl::OkStatus();
-  return BadInput(fmt::format("prefix {} has keys. Delete with cairnctl del --prefix {} first",
-                              Quoted(flags.prefix), flags.prefix));
+  const std::string deletion = fmt::format("del --prefix {}{}", flags.prefix.starts_with('-') ? "-- " : "",
+                                           kv::ShellWord(flags.prefix));
+  return BadInput(fmt::format("prefix {} has keys. Delete with {} first", Quoted(flags.prefix),
+                              ConnectionFlagsOf(context.options()).Ctl(deletion)));
 }
 
 absl::Status CleanUpPerfKeys(CommandContext& context, const CheckPerfFlags& flags) {

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <filesystem>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -13,8 +11,10 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/commands/diagnose/collect_reports.h"
 #include "cmd/cairnctl/output/space_report.h"
+#include "kv/config/environment.h"
 #include "kv/config/urls.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/reports.h"
@@ -151,47 +151,19 @@ constexpr Usage kDoctorUsage = {
         "cairnctl doctor -w json",
 };
 
-// The flags that identify the cluster and the user, by name. Excludes the password.
-std::map<std::string, std::string> ConnectionSettings(const FlagSet& flags) {
-  std::map<std::string, std::string> settings;
-  for (const FlagSet::Flag& flag : flags.flags()) {
-    for (const char* name :
-         {"endpoints", "cacert", "cert", "key", "user", "insecure-transport", "insecure-skip-tls-verify"}) {
-      if (flag.name != name) continue;
-      const auto* const text = std::get_if<std::string*>(&flag.target);
-      settings[name] = text != nullptr ? **text : fmt::to_string(*std::get<bool*>(flag.target));
-    }
-  }
-  settings["user"] = settings["user"].substr(0, settings["user"].find(':'));
-  return settings;
-}
-
 struct DoctorFlags {
-  std::map<std::string, std::string> from_environment;  // The global flags before the command line is parsed.
   std::string without;
 
   void AddTo(FlagSet& flags) {
-    from_environment = ConnectionSettings(flags);
     flags.Add("without", &without, "say whether these members can stop: names or IDs, separated by commas");
   }
 };
 
-// Suggested commands need these flags, or they would fail or act on another cluster.
-kv::diagnosis::ConnectionFlags CommandLineFlags(const CommandContext& context, const DoctorFlags& flags) {
-  kv::diagnosis::ConnectionFlags given;
-  std::vector<std::string> others;
-  for (const auto& [name, value] : ConnectionSettings(context.flags())) {
-    if (value == flags.from_environment.at(name)) continue;
-    (name == "endpoints" ? given.endpoints : others.emplace_back()) =
-        fmt::format("--{}={}", name, kv::ShellWord(value));
-  }
-  given.others = JoinText(others, " ");
-  const std::filesystem::path ca_file = context.options().tls.options.ca_file;
-  std::error_code error;
-  const std::filesystem::path directory = std::filesystem::absolute(ca_file, error).parent_path();
-  if (!ca_file.empty() && std::filesystem::exists(directory / "ca.key", error))
-    given.signing_directory = directory.string();
-  return given;
+kv::diagnosis::ConnectionFlags FlagsForFindings(const CommandContext& context) {
+  kv::diagnosis::ConnectionFlags flags = ConnectionFlagsOf(context.options());
+  // In a pod, the default is its own loopback address. Where the reader pastes it, that is another server's.
+  if (kv::Getenv("KUBERNETES_SERVICE_HOST") && !context.flags().IsTyped("endpoints")) flags.endpoints.clear();
+  return flags;
 }
 
 absl::Status RunDoctor(CommandContext& context, const Arguments& arguments, const DoctorFlags& flags) {
@@ -201,7 +173,7 @@ absl::Status RunDoctor(CommandContext& context, const Arguments& arguments, cons
     return BadFeature("doctor supports the output formats simple and json");
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   CAIRN_ASSIGN_OR_RETURN(const v1::DiagnoseResponse cluster,
-                         CollectReports(context, CommandLineFlags(context, flags), AwaitStreams::kYes));
+                         CollectReports(context, FlagsForFindings(context), AwaitStreams::kYes));
   std::optional<StopVerdict> stop;
   if (context.flags().IsSet("without")) {
     context.flags().JoinRepeated("without");

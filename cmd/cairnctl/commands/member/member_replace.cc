@@ -8,6 +8,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
 #include "cmd/cairnctl/commands/member/new_member.h"
 #include "cmd/cairnctl/commands/member/replace_planner.h"
@@ -46,7 +47,7 @@ class Replacer {
   // `name` is the new member's; if it is empty, the old member's name is reused.
   Replacer(CommandContext& context, const std::string& old_member, std::string url, std::string name)
       : context_(context),
-        planner_(old_member, url),
+        planner_(old_member, url, ConnectionFlagsOf(context.options())),
         old_member_(old_member),
         url_(std::move(url)),
         name_(std::move(name)) {}
@@ -147,10 +148,12 @@ class Replacer {
       return Next::kNever;
     }
     if (absl::IsUnimplemented(response.status())) {
+      const kv::diagnosis::ConnectionFlags flags = ConnectionFlagsOf(context_.options());
       return absl::UnimplementedError(fmt::format(
           "these servers cannot swap two members in one change. The new one is there and started: call "
-          "`cairnctl member remove {:x}`, then `cairnctl member promote {:x}`",
-          plan.old_member.id(), plan.new_member.id()));
+          "`{}`, then `{}`",
+          flags.Ctl(fmt::format("member remove {:x}", plan.old_member.id())),
+          flags.Ctl(fmt::format("member promote {:x}", plan.new_member.id()))));
     }
     if (!IsBehind(response.status())) return response.status();
     PrintProgress(plan.new_member);

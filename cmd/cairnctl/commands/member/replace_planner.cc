@@ -57,8 +57,9 @@ absl::StatusOr<ReplacePlan> ReplacePlanner::Next(const pb::MemberListResponse& m
   if (!new_member->islearner()) {
     return CannotReplace(
         "{} belongs to {}, which votes already: choose another URL; or if that one is to stay in the place "
-        "of {}, call `cairnctl member remove {:x}`",
-        url_, NameAndId(*new_member), NameAndId(*old_member), old_member->id());
+        "of {}, call `{}`",
+        url_, NameAndId(*new_member), NameAndId(*old_member),
+        flags_.Ctl(fmt::format("member remove {:x}", old_member->id())));
   }
   return ReplacePlan{.step = new_member->name().empty() ? ReplaceStep::kAwaitStart : ReplaceStep::kSwap,
                      .old_member = *old_member,
@@ -97,21 +98,20 @@ absl::StatusOr<ReplacePlan> ReplacePlanner::PlanWhenOldHoldsUrl(const pb::Member
   // A name is ambiguous here: after a completed replacement it would match the new member.
   return CannotReplace(
       "{} is at {} and does not respond. If it has its data, start it. If it lost them, name it by its id, "
-      "so "
-      "that the new member is not mistaken for it: cairnctl member replace {:x} {}",
-      NameAndId(member), url_, member.id(), kv::ShellWord(url_));
+      "so that the new member is not mistaken for it: {}",
+      NameAndId(member), url_,
+      flags_.Ctl(fmt::format("member replace {:x} {}", member.id(), kv::ShellWord(url_))));
 }
 
 absl::StatusOr<ReplacePlan> ReplacePlanner::PlanWhenOldIsGone(const pb::Member* new_member) const {
   if (new_member == nullptr) {
-    return CannotReplace("there is no member {}, and none at {}: see `cairnctl member list`", old_member_,
-                         url_);
+    return CannotReplace("there is no member {}, and none at {}: see `{}`", old_member_, url_,
+                         flags_.Ctl("member list"));
   }
   if (new_member->islearner()) {
-    return CannotReplace(
-        "there is no member {} (any more); {} at {} is a learner: `cairnctl member promote {:x}` gives it a "
-        "vote",
-        old_member_, NameAndId(*new_member), url_, new_member->id());
+    return CannotReplace("there is no member {} (any more); {} at {} is a learner: `{}` gives it a vote",
+                         old_member_, NameAndId(*new_member), url_,
+                         flags_.Ctl(fmt::format("member promote {:x}", new_member->id())));
   }
   return ReplacePlan{.step = ReplaceStep::kDone, .new_member = *new_member};
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cmd/cairnctl/output/printer.h"
+#include "kv/telemetry/diagnosis/commands.h"
 
 namespace cairn::ctl {
 
@@ -30,9 +31,10 @@ struct ReplacePlan {
 // I/O except through `is_healthy`.
 class ReplacePlanner {
  public:
-  // `old_member` is a hexadecimal ID or a name. `url` is the new member's peer URL.
-  ReplacePlanner(std::string old_member, std::string url)
-      : old_member_(std::move(old_member)), url_(std::move(url)) {}
+  // `old_member` is a hexadecimal ID or a name. `url` is the new member's peer URL. `flags` go into the
+  // commands that errors suggest.
+  ReplacePlanner(std::string old_member, std::string url, kv::diagnosis::ConnectionFlags flags)
+      : old_member_(std::move(old_member)), url_(std::move(url)), flags_(std::move(flags)) {}
 
   // Whether a member serves a linearizable read.
   using HealthCheck = absl::FunctionRef<bool(const pb::Member& member)>;
@@ -55,6 +57,7 @@ class ReplacePlanner {
 
   const std::string old_member_;
   const std::string url_;
+  const kv::diagnosis::ConnectionFlags flags_;
 };
 
 // Whether a swap was rejected because the new member has not caught up.

@@ -13,6 +13,7 @@
 #include "cmd/cairnctl/cli/input_file.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/cli/signals.h"
+#include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/commands/history/change_report.h"
 #include "cmd/cairnctl/commands/transfer/import_writer.h"
 #include "cmd/cairnctl/commands/transfer/record_reader.h"
@@ -115,8 +116,8 @@ class KeyImporter {
       const auto is_unknown = [](const absl::Status& error) {
         return !error.ok() && kv::client::OutcomeOf(error) == kv::client::Outcome::kUnknown;
       };
-      context.Err(
-          StopNote(writer, is_unknown(drained) || (!DeferredSignals::pending() && is_unknown(status))));
+      context.Err(StopNote(context, writer,
+                           is_unknown(drained) || (!DeferredSignals::pending() && is_unknown(status))));
     }
     status.Update(report.Flush());
     status.Update(context.Write(context.options().format == "simple" ? Summary(writer.totals())
@@ -175,18 +176,21 @@ class KeyImporter {
   }
 
   // With `unknown_outcome`, revisions after the last known one may be the import's too.
-  [[nodiscard]] std::string StopNote(const ImportWriter& writer, bool unknown_outcome) const {
+  [[nodiscard]] std::string StopNote(const CommandContext& context, const ImportWriter& writer,
+                                     bool unknown_outcome) const {
     const ImportWriter::Totals& totals = writer.totals();
     std::string text =
         fmt::format("The import stopped at {}. It can be repeated.\n", writer.pending().Text());
     if (flags_.dry_run || totals.written == 0) return text;
     const std::string& common = totals.common_prefix;
+    const std::string undo =
+        fmt::format("undo --prefix{} --to {} -- {}",
+                    unknown_outcome ? "" : fmt::format(" --from {}", totals.last_revision),
+                    totals.first_revision - 1, kv::ShellWord(common.substr(0, common.find('\0'))));
     return text + fmt::format(
                       "On cairn, this lists what the import and any other client changed below its prefix "
-                      "meanwhile, and asks "
-                      "before it takes that back: cairnctl undo --prefix{} --to {} -- {}\n",
-                      unknown_outcome ? "" : fmt::format(" --from {}", totals.last_revision),
-                      totals.first_revision - 1, kv::ShellWord(common.substr(0, common.find('\0'))));
+                      "meanwhile, and asks before it takes that back: {}\n",
+                      ConnectionFlagsOf(context.options()).Ctl(undo));
   }
 
   [[nodiscard]] std::string Summary(const ImportWriter::Totals& totals) const {

@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#a-member-is-down
 
       - alert: CairnClusterDown
@@ -18,7 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Half or more of the members of {{ $labels.job }} cannot be scraped."
-          description: Start them. Run cairnctl doctor.
+          description: Start them. Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#a-member-is-down
 
       # Evicted pods have no `up` series. For a cluster that you have deleted, it ends after a day.
@@ -37,7 +37,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no leader."
-          description: Restore its contact with a majority. Run cairnctl doctor.
+          description: Restore its contact with a majority. Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#no-leader
 
       - alert: CairnPeerDisconnected
@@ -46,7 +46,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no Raft stream to member {{ $labels.Remote }}."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#members-cannot-connect
 
       - alert: CairnMemberDegraded
@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is stalled or starved of CPU, and the other members are not."
-          description: Check its volumes and its host. Run cairnctl doctor.
+          description: Check its volumes and its host. Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#a-degraded-member
 
       - alert: CairnMemberWaiting
@@ -73,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} does not have its declared number of voters."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/self-managed.md#when-the-size-differs
 
       - alert: CairnReplacementBlocked
@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A member of {{ $labels.job }} that loses its data may be unable to replace itself."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/self-managed.md#settings-that-must-stay-correct
 
       - alert: CairnCopyRunning
@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A copy of a member, or a restored backup, has called {{ $labels.job }}."
-          description: Run cairnctl doctor, which names its address.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}. It names the address.
           runbook: docs/operating/runbook.md#a-copy-runs-or-a-member-has-moved
 
       - alert: CairnElectionChurn
@@ -163,7 +163,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Some prefix of {{ $labels.job }} has used 80 % of its quota."
-          description: Find it with `cairnctl quota list`. Raise the quota, or delete keys. Below cluster version 6, compact afterwards.
+          description: Find it with `cairnctl quota list` and the endpoints of {{ $labels.job }}. Raise the quota, or delete keys. Below cluster version 6, compact afterwards.
           runbook: docs/operating/tenants.md#when-a-tenant-is-full
 
       - alert: CairnTenantWritesRejected
@@ -191,7 +191,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.alarm_type }} alarm of {{ $labels.job }} is active."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#an-alarm-is-active
 
       - alert: CairnDataCorrupt
@@ -235,7 +235,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Over 5 % of the requests to {{ $labels.instance }} fail."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#requests-fail
 
       - alert: CairnSlowWatchers
@@ -272,7 +272,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The audit log of {{ $labels.instance }} is not written, or has lost records."
-          description: Run cairnctl doctor. Check the output's free space and permissions.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}. Check the output's free space and permissions.
           runbook: docs/operating/audit.md#when-records-are-left-out
 
       - alert: CairnTakeoverFailing
@@ -281,7 +281,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot follow etcd."
-          description: Writes need etcd until the cut-over. Run cairnctl doctor.
+          description: Writes need etcd until the cut-over. Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#a-takeover-fails
 
       - alert: CairnMixedVersions
@@ -311,7 +311,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has completed no backup for two intervals."
-          description: Run cairnctl doctor. Check the backup directory's free space and permissions.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}. Check the backup directory's free space and permissions.
           runbook: docs/operating/backups.md#when-a-backup-fails
 
       # Also fires if the leader lacks --archive.
@@ -323,7 +323,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The latest changes of {{ $labels.job }} cannot be restored from its archive."
-          description: Run cairnctl doctor. Check the destination's free space, credentials and connection.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}. Check the destination's free space, credentials and connection.
           runbook: docs/operating/backups.md#when-the-destination-fails
 
       - alert: CairnArchiveDamaged
@@ -332,7 +332,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.job }} has lost objects, its past or its key."
-          description: Run cairnctl doctor for the cause, and cairnctl archive verify to see what can still be restored.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }} for the cause, and archive verify to see what can still be restored.
           runbook: docs/operating/backups.md#when-the-archive-is-damaged
 
       - alert: CairnArchiveFailing
@@ -341,5 +341,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Uploads, base backups, cleanups or checks of the archive keep failing on {{ $labels.instance }}."
-          description: Run cairnctl doctor.
+          description: Run cairnctl doctor with the endpoints of {{ $labels.job }}.
           runbook: docs/operating/backups.md#when-the-destination-fails

@@ -118,16 +118,16 @@ TEST(Rules, OnlyKnownIncarnationsAreCompared) {
 
 TEST(Rules, NoMemberIsStoppedThatTheQuorumNeeds) {
   const auto cluster = Diagnosed({"", "details {corruption: 'x'}"});
-  EXPECT_EQ(cluster.findings(0).command(), "cairnctl endpoint status -w table");
+  EXPECT_EQ(cluster.findings(0).command(), "cairnctl --endpoints=c1 endpoint status -w table");
 }
 
 TEST(Rules, OnlyTheCorruptAlarmOfARemovedMemberIsSimplyDisarmed) {
   const auto command = [](const std::string& alarm) {
     return Diagnosed({"status {errors: '" + alarm + "'}"}).findings(0).command();
   };
-  EXPECT_EQ(command("memberID:9 alarm:CORRUPT "), "cairnctl alarm disarm");
-  EXPECT_EQ(command("memberID:1 alarm:CORRUPT "), "cairnctl check --cluster");
-  EXPECT_EQ(command("alarm:CORRUPT "), "cairnctl check --cluster");
+  EXPECT_EQ(command("memberID:9 alarm:CORRUPT "), "cairnctl --endpoints=c1 alarm disarm");
+  EXPECT_EQ(command("memberID:1 alarm:CORRUPT "), "cairnctl --endpoints=c1 check --cluster");
+  EXPECT_EQ(command("alarm:CORRUPT "), "cairnctl --endpoints=c1 check --cluster");
 }
 
 TEST(Rules, ARepeatedFindingIsMergedForPeopleOnly) {
@@ -139,22 +139,25 @@ TEST(Rules, ARepeatedFindingIsMergedForPeopleOnly) {
   EXPECT_THAT(merged.members(), testing::ElementsAre("1", "2", "3"));
   EXPECT_EQ(merged.cause(), "Scheduled backups fail: 1, 2, 3");
   EXPECT_EQ(merged.evidence(), cluster.findings(0).evidence());
-  EXPECT_EQ(merged.command(), "df -h /b  # 1,2\ndf -h /c  # 3");
+  EXPECT_EQ(merged.command(), ": on 1,2; df -h /b\n: on 3; df -h /c");
 }
 
 TEST(Rules, NamesAndPathsStayText) {
-  const auto cluster = Diagnosed(
-      {"", "", R"(member {name: 'a\033[2J'} details {corruption: '\n' directories: '/d; rm\n\351'})"},
-      {.flags = {.endpoints = "--endpoints=c3", .others = "--user=root"}});
+  const auto cluster =
+      Diagnosed({"", "",
+                 R"(member {name: 'a\033[2J'} details {corruption: '\n' directories: '/d; rm\n\351' )"
+                 "incarnation: 7 unit: 'a b.service'}"},
+                {.flags = {.endpoints = "c3", .others = "--user=root"}});
   const auto& finding = cluster.findings(0);
   EXPECT_EQ(finding.cause(), R"(a\u001b[2J found its data corrupt and is quarantined)");
   EXPECT_EQ(finding.evidence(), R"(\n)");
   EXPECT_EQ(finding.command(),
-            R"(grep -x 'member 0000000000000003' $'/d\073\040rm\012\351'/identity && )"
-            R"(systemctl stop cairnd && mkdir -m 700 $'/d\073\040rm\012\351'.before-replace && )"
+            R"(grep -x 'incarnation 0000000000000007' $'/d\073\040rm\012\351'/identity && )"
+            "cairnctl --endpoints=c1,c2 --user=root doctor --without 3 && "
+            R"(systemctl stop 'a b.service' && mkdir -m 700 $'/d\073\040rm\012\351'.before-replace && )"
             R"(find $'/d\073\040rm\012\351'/ -mindepth 1 -maxdepth 1 ! -name lost+found )"
             R"(-exec mv -t $'/d\073\040rm\012\351'.before-replace {} + && )"
-            "cairnctl member replace 3 p3 --endpoints=c1,c2 --user=root");
+            "cairnctl --endpoints=c1,c2 --user=root member replace 3 p3");
 }
 
 TEST(Rules, ASelfManagedMemberIsAddedAgainAfterItsRemoval) {
@@ -162,8 +165,8 @@ TEST(Rules, ASelfManagedMemberIsAddedAgainAfterItsRemoval) {
   const auto cluster =
       Diagnosed({managed, managed, managed + "member {name: 'c'} details {corruption: 'x'}"});
   EXPECT_EQ(cluster.findings(0).command(),
-            "cairnctl member remove 3 --endpoints=c1,c2 && "
-            "cairnctl member add c --peer-urls=p3 --endpoints=c1,c2");
+            "cairnctl --endpoints=c1,c2 member remove 3 && "
+            "cairnctl --endpoints=c1,c2 member add --peer-urls=p3 -- c");
 }
 
 TEST(ReleaseOf, IsUnknownForEtcdAndWithoutAResponse) {
@@ -177,10 +180,41 @@ TEST(Rules, CommandsFitWhereTheMemberRuns) {
         .findings(0)
         .command();
   };
-  EXPECT_EQ(command(""), "journalctl -u cairnd -n 50");
+  EXPECT_EQ(command("unit: 'etcd.service'"), "journalctl -u etcd.service -n 50");
+  EXPECT_EQ(command(""), "journalctl -t cairnd -t etcd -n 50");
   EXPECT_EQ(command("platform: KUBERNETES pod: 'db-0' pod_namespace: 'prod'"),
             "kubectl -n prod logs --tail=50 pod/db-0");
   EXPECT_EQ(command("platform: CONTAINER"), "docker compose logs --tail=50 -- 'n 1'");
+}
+
+TEST(Rules, OneOrTwoVotersRestartWithoutTheCheckThatWouldAlwaysFail) {
+  const std::string full =
+      "status {dbSize: 90} details {quota_bytes: 100 live_bytes: 90 directories: '/d' unit: "
+      "'cairnd.service'}";
+  EXPECT_EQ(Diagnosed({full}).findings(0).command(),
+            "grep -x 'incarnation 0000000000000000' /d/identity && "
+            "echo ETCD_QUOTA_BACKEND_BYTES=200 >> /etc/default/cairnd && systemctl restart cairnd.service");
+}
+
+TEST(Rules, TheStateNewIsNotedOnceTheClusterExists) {
+  const std::string founder = "details {may_found: true} ";
+  EXPECT_EQ(FindingsWith(founder), "note state-new;");
+  EXPECT_EQ(FindingsWith(founder + "status {leader: 0}", "status {leader: 0}"), "critical no-quorum;");
+  EXPECT_EQ(Diagnosed({founder}).findings_size(), 0);
+}
+
+TEST(DirectWrites, AreThoseThatEveryRunningMemberDisowns) {
+  auto cluster = Diagnosed({"", "", ""});
+  const auto disown = [&](int member, const std::vector<Revision>& revisions) {
+    SetUnforwarded(revisions, *cluster.mutable_members(member)->mutable_details()->mutable_takeover());
+  };
+  disown(0, {Revision{5}, Revision{12}, Revision{13}, Revision{40}});
+  disown(1, {Revision{12}, Revision{14}, Revision{40}});
+  EXPECT_THAT(DirectWrites(cluster.members()), testing::IsEmpty());
+  *cluster.mutable_members(2) = MemberReport();
+  EXPECT_THAT(DirectWrites(cluster.members()), testing::ElementsAre(Revision{12}, Revision{40}));
+  disown(0, {Revision{12}, Revision{1'000'000'000'000}});
+  EXPECT_LE(cluster.members(0).details().takeover().unforwarded().size(), 32U << 10);
 }
 
 TEST(Rules, SelfManagementIsComparedWithTheDeclaredSize) {

@@ -46,7 +46,9 @@ class FakeMembers {
 
   absl::StatusOr<ReplacePlan> Next(const std::string& old_member, const std::string& url,
                                    bool healthy = false) const {
-    return ReplacePlanner(old_member, url).Next(list, [healthy](const pb::Member&) { return healthy; });
+    return ReplacePlanner(old_member, url, {.endpoints = "e"}).Next(list, [healthy](const pb::Member&) {
+      return healthy;
+    });
   }
   std::string Rejection(const std::string& old_member, const std::string& url, bool healthy = false) const {
     return std::string(MessageOf(Next(old_member, url, healthy).status()));
@@ -119,7 +121,7 @@ TEST(ReplacePlanner, AHealthyMemberKeepsItsUrl) {
 TEST(ReplacePlanner, ANameIsAmbiguousIfTheUrlIsReused) {
   const FakeMembers members;
   const std::string rejection = members.Rejection("c", kOldUrl);
-  EXPECT_SAYS(rejection, "cairnctl member replace c3 http://old:2380");
+  EXPECT_SAYS(rejection, "cairnctl --endpoints=e member replace c3 http://old:2380");
   const auto plan = members.Next("c", kOldUrl, /*healthy=*/true);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->step, ReplaceStep::kDone);
@@ -134,7 +136,7 @@ TEST(ReplacePlanner, RejectsImpossibleReplacements) {
   EXPECT_SAYS(members.Rejection("d", "http://other:2380"), "d (d4) is a learner");
   EXPECT_SAYS(members.Rejection("d4", kNewUrl), "d (d4) is a learner");
   // It may be a slip of the pen, so the learner does not get a vote unasked.
-  EXPECT_SAYS(members.Rejection("x", kNewUrl), "`cairnctl member promote d4`");
+  EXPECT_SAYS(members.Rejection("x", kNewUrl), "`cairnctl --endpoints=e member promote d4`");
 
   members.Add(0xe5, "c", "http://e:2380");
   EXPECT_SAYS(members.Rejection("c", kNewUrl), "name the member to replace by its id");
