@@ -104,11 +104,13 @@ bool CutoverRequest::Ask(std::size_t node, const std::stop_token& stop) {
   using Stub = v1::Migration::Stub;
   Stub stub(cluster_.client().endpoints().channel(node));
   v1::MigrationStatus response;
+  v1::MigrationRequest request;
+  request.set_ignore_writers(true);  // Some clients write at etcd on purpose, to test the fence.
   const auto call = [&](auto method) {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kCutoverCallTimeout);
     const std::stop_callback cancel(stop, [&] { context.TryCancel(); });
-    return (stub.*method)(&context, v1::MigrationRequest(), &response);
+    return (stub.*method)(&context, request, &response);
   };
   const grpc::Status status = call(kind_ == Kind::kAbort ? &Stub::Abort : &Stub::Cutover);
   const bool too_late = kind_ == Kind::kAbort &&

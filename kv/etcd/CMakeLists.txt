@@ -6,6 +6,7 @@ cairn_library(cairn_compare
 cairn_library(cairn_takeover
   SOURCES takeover/auth_mirror.cc takeover/change_feed.cc takeover/cutover.cc takeover/fence.cc takeover/forwarded_calls.cc
           takeover/forwarder.cc takeover/lease_mirror.cc takeover/local_cluster.cc takeover/member_check.cc takeover/source.cc
-          takeover/source_snapshot.cc takeover/source_watch.cc takeover/takeover.cc
+          takeover/source_snapshot.cc takeover/source_watch.cc takeover/takeover.cc takeover/renewal_check.cc
+          takeover/write_origins.cc
   DEPS cairn_api cairn_client cairn_compare cairn_telemetry cairn_backup cairn_proto_admin
   PCH grpc)

@@ -1,6 +1,8 @@
 """A cut-over that cannot finish ends by itself, and the two clusters never both accept writes."""
 
 import concurrent.futures
+import contextlib
+import threading
 import time
 import unittest
 
@@ -12,6 +14,29 @@ from replace_etcd import FENCED, cut_over, findings, status
 from rpc import Rpc, outcome
 
 FINISHING = 6
+
+
+@contextlib.contextmanager
+def repeating(*calls):
+    """A client that makes its calls twice a second. It has made them once when the block begins."""
+    ended = threading.Event()
+
+    def call_all():
+        for call in calls:
+            outcome(call)
+
+    def repeat():
+        while not ended.wait(0.5):
+            call_all()
+
+    call_all()
+    thread = threading.Thread(target=repeat)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
 
 
 @unittest.skipUnless(ETCD, "needs etcd")
@@ -36,7 +61,7 @@ class Cutover(unittest.TestCase):
     def stall_under_the_fence(self):
         self.block("LeaseRevoke")  # The last check before cairn takes over.
         command = self.pool.submit(self.failing_cutover)
-        wait_for(lambda: outcome(self.old.Put, key=b"k") == FENCED, "the fence")
+        wait_for(lambda: outcome(self.old.DeleteRange, key=b"none") == FENCED, "the fence")  # A put would reject the cut-over.
         return command
 
     def assert_etcd_is_the_authority(self, command):
@@ -48,6 +73,61 @@ class Cutover(unittest.TestCase):
         cut_over(self.cluster)
         self.assertEqual(outcome(self.old.Put, key=b"k"), FENCED)
         verify(self.etcd, self.cluster)
+
+    def grant(self, seconds):
+        lease = self.old.LeaseGrant(TTL=seconds).ID
+        wait_for(lambda: self.cluster.nodes[0].metric("cairn_leases"), "cairn to copy the lease")
+        return lease
+
+    def test_is_rejected_while_a_client_writes_at_etcd(self):
+        self.follow(3)
+        members = [Rpc(node.client) for node in self.cluster.nodes]
+        moved = [lambda rpc=rpc: rpc.Put(key=b"moved") for rpc in members]
+        # A transaction that fails responds with the revision of another client's write.
+        polls = [lambda rpc=rpc: rpc.Txn(compare=[{"key": b"k", "version": 9}], success=[{"request_put": {"key": b"k"}}])
+                 for rpc in members]
+        with repeating(*moved, lambda: self.old.Put(key=b"forgotten"), *polls):
+            time.sleep(2)  # A member notices writes from its first probe of etcd on.
+            self.assertIn("a client still writes at etcd", self.failing_cutover())
+            self.assertEqual(status(self.cluster)["attempt"], 0)
+            cut_over(self.cluster, "--ignore-writers")
+
+    def test_does_not_wait_for_the_clients_of_cairn(self):
+        self.follow(3)
+        lease = self.grant(5)
+        members = [Rpc(node.client) for node in self.cluster.nodes]
+        members[0].Put(key=b"expires", lease=members[0].LeaseGrant(TTL=2).ID)
+        with repeating(*(lambda rpc=rpc: rpc.Put(key=b"moved") for rpc in members), lambda: members[1].LeaseKeepAlive(ID=lease)):
+            wait_for(lambda: self.old.Range(key=b"expires").count == 0, "the expiry")
+            self.assertNotIn("waiting", ctl(self.cluster, "migrate", "cutover", program=CAIRNCTL).stderr)
+
+    def test_is_rejected_while_a_client_renews_at_etcd(self):
+        self.follow(1)
+        lease = self.grant(600)
+        time.sleep(4)  # etcd reports whole seconds, so an earlier renewal would not show.
+        self.old.LeaseKeepAlive(ID=lease)
+        self.assertRegex(self.failing_cutover(), f"still renews its lease at etcd.*lease {lease:x} ")
+        self.assertEqual(outcome(self.old.Put, key=b"k"), "OK")
+        Rpc(self.cluster.nodes[0].client).LeaseKeepAlive(ID=lease)
+        cut_over(self.cluster)
+
+    def test_waits_for_the_lease_of_a_client_that_has_stopped(self):
+        self.follow(1)
+        lease = self.grant(12)
+        with repeating(lambda: self.old.LeaseKeepAlive(ID=lease)):
+            time.sleep(4)
+            self.assertIn("still renews its lease at etcd", self.failing_cutover())
+        cut_over(self.cluster)
+
+    def test_an_election_at_etcd_is_no_renewal(self):
+        self.follow(1)
+        lease = self.grant(600)
+        wait_for(lambda: self.old.LeaseTimeToLive(ID=lease).TTL < 595, "the lease to age")
+        self.etcd.nodes[0].kill()
+        self.etcd.nodes[0].start()
+        wait_for(lambda: not status(self.cluster)["blockers"], "etcd to be back")
+        self.assertGreater(self.old.LeaseTimeToLive(ID=lease).TTL, 590)
+        cut_over(self.cluster)
 
     def test_gives_up_after_a_crash_and_names_the_cause(self):
         self.follow(1)

@@ -62,7 +62,7 @@ class MigrateCommandsTest(unittest.TestCase):
         for arguments, response in (("cutover", grpc.StatusCode.PERMISSION_DENIED),
                                     ("cutover --command-timeout=2s", phase("FENCING"))):
             errors = self.migrate(arguments, code=1, Cutover=[phase("FENCING")], Status=[response])
-            self.assertIn("cairnctl migrate status", errors)
+            self.assertRegex(errors, r"`cairnctl --endpoints=127.0.0.1:\d+ migrate status`")
             self.assertNotRegex(errors, "(etcd|cairn) is the authority")
 
     def test_abort(self):

@@ -15,6 +15,7 @@
 #include "kv/api/services/results.h"
 #include "kv/api/services/sizes/prefix_quotas.h"
 #include "kv/membership/peer_caller.h"
+#include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/certificate_probe.h"
@@ -256,6 +257,20 @@ Task Diagnostics::Serve(UnaryCall& call) {
     return ResultOf(response, backend.deps.reader.current_revision());
   };
   return RespondFromWorker(call, call.backend().diagnostics->client_worker_, std::move(job));
+}
+
+Task Diagnostics::CheckNoDirectWrites(UnaryCall& call) {
+  const auto job = [client = call.caller().principal](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(const auto cluster, backend.diagnostics->Collect(client, /*ask_peers=*/true));
+    const std::vector<Revision> direct = diagnosis::DirectWrites(cluster.members());
+    if (direct.empty()) return KvResult();
+    return absl::AbortedError(fmt::format(
+        "the cut-over cannot start: a client still writes at etcd (recent writes: {}). `{}` shows the key of "
+        "the last. Move that client to cairn, or let its writes fail with --ignore-writers",
+        direct.size(),
+        CtlCommand(*backend.deps.members(), fmt::format("watch --prefix '' --rev {}", direct.back()))));
+  };
+  co_return co_await call.RunOn(call.backend().diagnostics->client_worker_, job);
 }
 
 absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const raft::UnaryRequest& call) {

@@ -26,6 +26,8 @@ class Diagnostics {
   void Step(std::chrono::steady_clock::time_point now);
 
   static Task Serve(UnaryCall& call);
+  // Aborted if a client has recently written at the etcd that this cluster follows. Does not respond.
+  static Task CheckNoDirectWrites(UnaryCall& call);
   void ServePeer(raft::UnaryRequest request);  // Does not block.
 
   // Waits for peers' calls in flight and rejects later ones. To be called before the transport stops.

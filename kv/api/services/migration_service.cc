@@ -4,6 +4,7 @@
 
 #include "kv/api/backend/header.h"
 #include "kv/api/services/auth_service.h"
+#include "kv/api/services/diagnostics.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
 
@@ -40,6 +41,14 @@ Task ServeMigration(UnaryCall& call) {
 
 Task ServeThroughUpstream(UnaryCall& call, UnaryCall::Handler local) {
   const MethodInfo& method = Methods()[call.method()];
+  // Only all members together can tell a direct write from a forwarded one, and the upstream reaches no peer.
+  if (method.service == services::kMigration && method.name == "Cutover" &&
+      call.backend().deps.follow.state().phase == FollowPhase::kFollowing) {
+    const auto request = call.Parse<cairn::v1::MigrationRequest>();
+    CAIRN_CO_RETURN_IF_ERROR(request.status());
+    if (!(*request)->ignore_writers())
+      CAIRN_CO_RETURN_IF_ERROR(co_await Diagnostics::CheckNoDirectWrites(call));
+  }
   bool served = false;
   call.backend().deps.follow.upstream->Serve(
       method, call.caller().principal, call.request_bytes(),

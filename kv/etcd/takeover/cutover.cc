@@ -86,6 +86,7 @@ absl::Status Cutover::Verify(FollowState state) {
     LogWarning("a password that is changed at etcd 3.4 from now on is not carried over");
   CAIRN_ASSIGN_OR_RETURN(const auth::State users, CompareWithSnapshot(state));
   state.auth_fingerprint = FingerprintOf(users, auth_revision);
+  CAIRN_RETURN_IF_ERROR(renewals_.Run(state.version));
   CAIRN_RETURN_IF_ERROR(CopyLeaseTimes(local_, source_, state.version));  // An ID may have been reused.
   CAIRN_RETURN_IF_ERROR(CheckAuthUnchanged(state));
   for (int rehearsal = 0; rehearsal < kMaxRehearsals; ++rehearsal) {

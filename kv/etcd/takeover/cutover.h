@@ -7,6 +7,7 @@
 
 #include "kv/etcd/takeover/auth_mirror.h"
 #include "kv/etcd/takeover/local_cluster.h"
+#include "kv/etcd/takeover/renewal_check.h"
 #include "kv/etcd/takeover/source.h"
 #include "kv/etcd/takeover/source_snapshot.h"
 
@@ -15,8 +16,8 @@ namespace cairn::kv::etcd::takeover {
 // Takes a cut-over through its phases, on the leader. Every step can be repeated, by any leader. One thread.
 class Cutover {
  public:
-  Cutover(LocalGroup& local, Source& source, AuthMirror& auth, Scratch scratch)
-      : local_(local), source_(source), auth_(auth), scratch_(std::move(scratch)) {}
+  Cutover(LocalGroup& local, Source& source, AuthMirror& auth, RenewalCheck& renewals, Scratch scratch)
+      : local_(local), source_(source), auth_(auth), renewals_(renewals), scratch_(std::move(scratch)) {}
 
   // Continues a cut-over, if one is running, until it ends or a step must be retried.
   absl::Status Run();
@@ -36,6 +37,7 @@ class Cutover {
   LocalGroup& local_;
   Source& source_;
   AuthMirror& auth_;
+  RenewalCheck& renewals_;
   const Scratch scratch_;
   std::uint64_t failing_version_ = 0;  // The state that the next two are about.
   int failures_ = 0;

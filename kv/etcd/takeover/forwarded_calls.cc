@@ -10,6 +10,7 @@
 #include "kv/api/services/migration_service.h"
 #include "kv/etcd/takeover/cutover.h"
 #include "kv/etcd/takeover/fence.h"
+#include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
@@ -47,7 +48,8 @@ MigrationStatus Inspect(Forwarder& forwarder, const FollowState& state) {
     status.add_blockers(state.diverged ? state.failure : "cairn has not loaded etcd's data yet");
   }
   if (!forwarder.local.CheckWritable().ok())
-    status.add_blockers("cairn has an alarm or is low on disk space: see `cairnctl doctor`");
+    status.add_blockers(fmt::format("cairn has an alarm or is low on disk space: see `{}`",
+                                    CtlCommand(*forwarder.local.database().members(), "doctor")));
   if (const absl::Status inspected = InspectSource(forwarder, state, status); !inspected.ok())
     status.add_blockers(EscapeInvalidUtf8(DescribeError(inspected)));
   return status;

@@ -1,5 +1,6 @@
 #include "kv/etcd/takeover/forwarder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cairn/command.pb.h"
@@ -135,14 +136,41 @@ bool IsForwarded(CommandKind kind) {
   return rule == CommandRules::Following::kToEtcd || rule == CommandRules::Following::kToBoth;
 }
 
-Forwarded SendCommand(Source& source, const Command& command) {
+bool HasPut(const pb::PutResponse& /*response*/) { return true; }
+
+bool HasPut(const pb::TxnResponse& response) {
+  return std::ranges::any_of(response.responses(), [](const pb::ResponseOp& each) {
+    return each.has_response_put() || (each.has_response_txn() && HasPut(each.response_txn()));
+  });
+}
+
+// As WriteEncoded(), for a request that may put keys.
+template <class Request, class Response>
+Forwarded WriteKeys(Forwarder& forwarder, Source::Method<pb::KV::Stub, Request, Response> method,
+                    std::string_view bytes) {
+  CAIRN_ASSIGN_OR_RETURN(const Request request, ParseRequest<Request>(bytes));
+  WriteOrigins& origins = forwarder.local.origins();
+  const Revision begun = origins.BeginWrite();
+  absl::StatusOr<Response> response = forwarder.source.Write(method, request);
+  if (client::OutcomeOf(response.status()) == client::Outcome::kUnknown) {
+    origins.EndWriteWithoutOutcome(begun, std::chrono::steady_clock::now());
+  } else if (response.ok() && HasPut(*response)) {
+    origins.EndWrite(begun, Revision{response->header().revision()});
+  } else {
+    origins.EndWrite(begun, std::nullopt);
+  }
+  return ResultFrom(std::move(response));
+}
+
+Forwarded SendCommand(Forwarder& forwarder, const Command& command) {
+  Source& source = forwarder.source;
   switch (command.kind) {
     case CommandKind::kPut:
-      return WriteEncoded(source, &pb::KV::Stub::Put, command.body);
+      return WriteKeys(forwarder, &pb::KV::Stub::Put, command.body);
     case CommandKind::kDeleteRange:
       return WriteEncoded(source, &pb::KV::Stub::DeleteRange, command.body);
     case CommandKind::kTxn:
-      return WriteEncoded(source, &pb::KV::Stub::Txn, command.body);
+      return WriteKeys(forwarder, &pb::KV::Stub::Txn, command.body);
     case CommandKind::kCompact: {
       CAIRN_ASSIGN_OR_RETURN(auto request, ParseRequest<pb::CompactionRequest>(command.body));
       request.set_physical(false);  // A physical compaction waits for the member that the client has asked.
@@ -194,7 +222,7 @@ Forwarded ForwardingGroup::Write(const UserCommand& request, absl::Time deadline
     if (!compacts) CAIRN_RETURN_IF_ERROR(local_.CheckWritable());
     CAIRN_RETURN_IF_ERROR(forwarder_.Authorize(request.principal, allows));
     if (compacts) CAIRN_RETURN_IF_ERROR(forwarder_.CatchUp(deadline));  // Or it could force a new load.
-    return SendCommand(forwarder_.source, WithoutClockReading(request.command));
+    return SendCommand(forwarder_, WithoutClockReading(request.command));
   });
   if (!result.ok() || *result == nullptr) return result;
   // As with any member, the client's next read or watch here sees its write.

@@ -1,5 +1,6 @@
 #include "kv/etcd/takeover/local_cluster.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cairn/command.pb.h"
@@ -101,6 +102,12 @@ void LocalGroup::Stop() {
 
 void LocalGroup::OnRevisions(std::span<const std::shared_ptr<const RevisionEvents>> revisions) {
   next_.OnRevisions(revisions);
+  if (EtcdIsAuthority(phase())) {
+    const auto now = std::chrono::steady_clock::now();
+    // A deletion may be the expiry of a lease, which is no client's write.
+    for (const auto& each : revisions)
+      origins_.OnApplied(each->revision, !std::ranges::all_of(each->events, &Event::deletion), now);
+  }
   const absl::MutexLock lock(&mu_);
   CAIRN_ASSERT(revisions.back()->revision >= revision_, "revision {} after {}", revisions.back()->revision,
                revision_);

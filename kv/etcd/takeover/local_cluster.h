@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "kv/apply/database.h"
+#include "kv/etcd/takeover/write_origins.h"
 #include "kv/model/command.h"
 #include "raft/replica/group.h"
 
@@ -24,6 +25,8 @@ class LocalGroup final : public RevisionFeed {
   [[nodiscard]] FollowState state() const { return database_.follow(); }
   [[nodiscard]] FollowPhase phase() const { return database_.follow_phase(); }
   [[nodiscard]] Revision revision() const { return database_.reader().current_revision(); }
+  [[nodiscard]] WriteOrigins& origins() { return origins_; }
+  [[nodiscard]] const WriteOrigins& origins() const { return origins_; }
 
   // Returns Raft's error or the command's.
   absl::Status Propose(CommandKind kind, std::string_view body);
@@ -52,6 +55,7 @@ class LocalGroup final : public RevisionFeed {
   raft::Group& group_;
   KvDatabase& database_;
   RevisionFeed& next_;
+  WriteOrigins origins_;
   absl::Mutex mu_;
   Revision revision_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> stopped_ = false;  // Set under `mu_`.

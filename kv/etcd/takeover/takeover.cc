@@ -17,6 +17,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/thread/thread.h"
 
@@ -80,6 +81,7 @@ class EtcdTakeover final : public Takeover {
     cairn::v1::MemberDetails::Takeover& takeover = *details.mutable_takeover();
     takeover.set_loading(state.phase <= FollowPhase::kLoading);
     takeover.set_overdue_fence_seconds(fence_timeout_.Overdue(state).count());
+    diagnosis::SetUnforwarded(local_.origins().Unforwarded(Clock::now()), takeover);
     const absl::MutexLock lock(&mu_);
     takeover.set_stalled(state.diverged || (Clock::now() < trouble_until_ &&
                                             trouble_until_ - trouble_since_ > 2 * kTroubleLifetime));
@@ -148,10 +150,15 @@ class EtcdTakeover final : public Takeover {
   // Also keeps the connection open and finds a dead one: etcd rejects pings while no call is in flight.
   absl::Status Probe() {
     CAIRN_RETURN_IF_ERROR(connection_->ReloadTls());
-    absl::Status status = source_.Header().status();
+    absl::StatusOr<pb::ResponseHeader> header = source_.Header();
     // Not earlier, so that the file can be changed before etcd's password is.
-    if (IsError(status, client::ServerError::kLoginFailed) && connection_->ReloadPassword())
-      status = source_.Header().status();
+    if (IsError(header.status(), client::ServerError::kLoginFailed) && connection_->ReloadPassword())
+      header = source_.Header();
+    if (header.ok()) {
+      local_.origins().Start(Revision{header->revision()});
+      renewals_.OnTerm(header->raft_term());
+    }
+    absl::Status status = header.status();
     const absl::MutexLock lock(&mu_);
     source_error_ = status.ok() ? "" : EscapeInvalidUtf8(DescribeError(status));
     failed_probes_ = status.ok() ? 0 : failed_probes_ + 1;
@@ -196,7 +203,8 @@ class EtcdTakeover final : public Takeover {
   const Scratch scratch_;
   AuthMirror auth_{local_, source_};
   ChangeFeed changes_{local_, source_, auth_, scratch_};
-  Cutover cutover_{local_, source_, auth_, scratch_};
+  RenewalCheck renewals_{local_, source_};
+  Cutover cutover_{local_, source_, auth_, renewals_, scratch_};
   FenceTimeout fence_timeout_{local_, source_};
   Forwarder forwarder_{local_, source_, auth_};
   ForwardingGroup group_{forwarder_};

@@ -8,12 +8,14 @@
 #include <nlohmann/json.hpp>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "cairn/follow.grpc.pb.h"
 #include "cairn/follow.pb.h"
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/signals.h"
+#include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/response_check.h"
 #include "raft/base/status.h"
@@ -63,7 +65,7 @@ std::string MigrationPhaseText(v1::MigrationStatus::Phase phase) {
 }
 
 // The output of `migrate status`.
-std::string MigrationText(const v1::MigrationStatus& status) {
+std::string MigrationText(const v1::MigrationStatus& status, const kv::diagnosis::ConnectionFlags& flags) {
   std::string text = fmt::format("Phase:           {}\n", MigrationPhaseText(status.phase()));
   if (status.phase() == v1::MigrationStatus::NONE) return text;
   text += fmt::format("cairn revision:  {}\n", status.header().revision());
@@ -84,7 +86,8 @@ std::string MigrationText(const v1::MigrationStatus& status) {
   for (const std::string& blocker : status.blockers())
     text += fmt::format("Blocked by:      {}\n", Printable(blocker));
   if (status.phase() == v1::MigrationStatus::FOLLOWING && status.blockers().empty())
-    text += "Nothing blocks the cut-over. Move all clients to cairn, then run `cairnctl migrate cutover`.\n";
+    text += fmt::format("Both clusters are ready. Move all clients to cairn, then run `{}`.\n",
+                        flags.Ctl("migrate cutover"));
   return text;
 }
 
@@ -122,6 +125,8 @@ constexpr Usage kMigrateCutoverUsage = {
     .summary = "Fences etcd and makes the cluster that follows it the authority",
     .details =
         "Move all clients to cairn first: afterwards etcd rejects writes and serves stale reads.\n"
+        "Fails if a client still puts keys or renews a lease at etcd. If one has just done so, it waits\n"
+        "to see whether that goes on: up to 12 s for a put, and 45 s for a lease.\n"
         "Waits for the end, without a limit unless --command-timeout is given. The cut-over continues\n"
         "if this command is interrupted, and the command can be repeated.\n"
         "The cluster cancels a cut-over that cannot finish, and removes the fence.",
@@ -140,19 +145,21 @@ constexpr Usage kMigrateAbortUsage = {
 
 constexpr std::chrono::milliseconds kMigrationPollInterval{50};
 constexpr std::chrono::milliseconds kBlockedPollInterval{500};
+// Members remember a write at etcd for 10 s.
+constexpr std::chrono::seconds kDirectWriteWait{12};
 // A member asks etcd before it responds, and etcd may be down.
 constexpr std::chrono::milliseconds kMigrationCallTimeout{20'000};
 
 constexpr std::string_view kAfterCutover =
     "Stop etcd now: it rejects writes, but still serves stale reads.\n"
     "Never disarm its CORRUPT alarm, or both clusters accept writes.\n";
-constexpr std::string_view kAfterAbort =
-    "etcd is the authority and is not fenced. cairn still follows it and forwards writes.\n"
-    "To try again, run `cairnctl migrate cutover`. To give up, move the clients back to etcd and stop "
-    "cairn.\n";
-constexpr std::string_view kOutcomeUnknown =
-    "The cluster continues by itself. Keep both clusters running, and repeat this command or run "
-    "`cairnctl migrate status`.\n";
+
+std::string AfterAbort(const CommandContext& context) {
+  return fmt::format(
+      "etcd is the authority and is not fenced. cairn still follows it and forwards writes.\n"
+      "To try again, run `{}`. To give up, move the clients back to etcd and stop cairn.\n",
+      ConnectionFlagsOf(context.options()).Ctl("migrate cutover"));
+}
 
 bool WantsMigrationJson(const CommandContext& context) { return context.options().format == "json"; }
 bool HasCommandTimeout(const CommandContext& context) { return context.flags().IsSet("command-timeout"); }
@@ -168,7 +175,8 @@ absl::Status PrepareMigrationCall(CommandContext& context, const Arguments& argu
   return context.PrepareClient();
 }
 
-absl::StatusOr<MigrationStatus> CallMigration(CommandContext& context, MigrationMethod method) {
+absl::StatusOr<MigrationStatus> CallMigration(CommandContext& context, MigrationMethod method,
+                                              const v1::MigrationRequest& request = {}) {
   kv::client::CallOptions options = context.call_options();
   if (!HasCommandTimeout(context)) options.timeout = kMigrationCallTimeout;
   MigrationStatus response;
@@ -176,8 +184,8 @@ absl::StatusOr<MigrationStatus> CallMigration(CommandContext& context, Migration
       method == &v1::Migration::Stub::Status ? kv::client::CallKind::kRead
                                              : kv::client::CallKind::kRepeatable,
       options, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& call) {
-        return kv::client::RejectEmpty((v1::Migration::NewStub(channel).get()->*method)(&call, {}, &response),
-                                       response);
+        return kv::client::RejectEmpty(
+            (v1::Migration::NewStub(channel).get()->*method)(&call, request, &response), response);
       });
   if (absl::IsUnimplemented(status)) {
     return absl::UnimplementedError(
@@ -191,25 +199,30 @@ absl::StatusOr<MigrationStatus> CallMigration(CommandContext& context, Migration
 absl::Status RunMigrateStatus(CommandContext& context, const Arguments& arguments) {
   CAIRN_RETURN_IF_ERROR(PrepareMigrationCall(context, arguments, kMigrateStatusUsage));
   CAIRN_ASSIGN_OR_RETURN(const MigrationStatus status, CallMigration(context, &v1::Migration::Stub::Status));
-  return context.Write(WantsMigrationJson(context) ? MigrationJson(status) : MigrationText(status));
+  return context.Write(WantsMigrationJson(context)
+                           ? MigrationJson(status)
+                           : MigrationText(status, ConnectionFlagsOf(context.options())));
 }
 
 // `migrate cutover` and `migrate abort` wait for the same end, and differ in which outcome is a success.
 class MigrationChange {
  public:
-  explicit MigrationChange(bool cutover) : cutover_(cutover) {}
+  explicit MigrationChange(bool cutover, v1::MigrationRequest request = {})
+      : cutover_(cutover), request_(std::move(request)) {}
 
   absl::Status Run(CommandContext& context, const Arguments& arguments) {
     const InterruptHandler interrupt;
     CAIRN_RETURN_IF_ERROR(
         PrepareMigrationCall(context, arguments, cutover_ ? kMigrateCutoverUsage : kMigrateAbortUsage));
-    const auto started =
-        CallMigration(context, cutover_ ? &v1::Migration::Stub::Cutover : &v1::Migration::Stub::Abort);
+    const auto started = cutover_ ? StartCutover(context, interrupt.token())
+                                  : CallMigration(context, &v1::Migration::Stub::Abort);
     if (!started.ok()) return FailToStart(context, started.status());
     const absl::StatusOr<MigrationStatus> last = AwaitEnd(context, *started, interrupt.token());
     if (last.ok()) return Conclude(context, *last);
     absl::Status reported = context.Report(last.status());
-    context.Err(kOutcomeUnknown);
+    context.Err(fmt::format(
+        "The cluster continues by itself. Keep both clusters running, and repeat this command or run `{}`.\n",
+        ConnectionFlagsOf(context.options()).Ctl("migrate status")));
     return reported;
   }
 
@@ -223,13 +236,31 @@ class MigrationChange {
            absl::IsInvalidArgument(error) || absl::IsUnimplemented(error);
   }
 
+  // The last write at etcd may be that of a client which has moved since.
+  absl::StatusOr<MigrationStatus> StartCutover(CommandContext& context, const std::stop_token& interrupted) {
+    const auto deadline =
+        std::chrono::steady_clock::now() +
+        (HasCommandTimeout(context)
+             ? std::min<std::chrono::milliseconds>(context.options().command_timeout, kDirectWriteWait)
+             : kDirectWriteWait);
+    while (true) {
+      absl::StatusOr<MigrationStatus> started =
+          CallMigration(context, &v1::Migration::Stub::Cutover, request_);
+      if (!absl::IsAborted(started.status()) || std::chrono::steady_clock::now() >= deadline) return started;
+      ShowOnce(context, "A client has just written at etcd; waiting to see whether it goes on.\n");
+      std::this_thread::sleep_for(kBlockedPollInterval);
+      if (interrupted.stop_requested()) return started;
+    }
+  }
+
   absl::Status FailToStart(CommandContext& context, const absl::Status& error) {
     absl::Status reported = context.Report(error);
     if (absl::IsFailedPrecondition(error)) {
       if (const auto status = CallMigration(context, &v1::Migration::Stub::Status); status.ok())
         Show(context, *status);
-    } else if (!IsFinal(error)) {
-      context.Err("Run `cairnctl migrate status` to see which cluster is the authority.\n");
+    } else if (!IsFinal(error) && !absl::IsAborted(error)) {
+      context.Err(fmt::format("Run `{}` to see which cluster is the authority.\n",
+                              ConnectionFlagsOf(context.options()).Ctl("migrate status")));
     }
     return reported;
   }
@@ -274,7 +305,7 @@ class MigrationChange {
     const std::string advice = complete
                                    ? fmt::format("cairn is the authority; etcd's last revision is {}.\n{}",
                                                  status.source_revision(), kAfterCutover)
-                                   : std::string(kAfterAbort);
+                                   : AfterAbort(context);
     if (complete != cutover_) {
       absl::Status reported =
           context.Report(absl::AbortedError(complete ? "the cut-over is complete and cannot be aborted"
@@ -292,11 +323,24 @@ class MigrationChange {
   }
 
   const bool cutover_;
+  const v1::MigrationRequest request_;
   std::string shown_;  // The last progress message.
 };
 
-absl::Status RunMigrateCutover(CommandContext& context, const Arguments& arguments) {
-  return MigrationChange(/*cutover=*/true).Run(context, arguments);
+struct MigrateCutoverFlags {
+  bool ignore_writers = false;
+
+  void AddTo(FlagSet& flags) {
+    flags.Add("ignore-writers", &ignore_writers,
+              "go on although clients write at etcd; their writes will fail");
+  }
+};
+
+absl::Status RunMigrateCutover(CommandContext& context, const Arguments& arguments,
+                               const MigrateCutoverFlags& flags) {
+  v1::MigrationRequest request;
+  request.set_ignore_writers(flags.ignore_writers);
+  return MigrationChange(/*cutover=*/true, request).Run(context, arguments);
 }
 
 absl::Status RunMigrateAbort(CommandContext& context, const Arguments& arguments) {
@@ -306,7 +350,8 @@ absl::Status RunMigrateAbort(CommandContext& context, const Arguments& arguments
 }  // namespace
 
 constexpr CliCommand kMigrateStatusCommand = {kMigrateStatusUsage, WithoutFlags<RunMigrateStatus>};
-constexpr CliCommand kMigrateCutoverCommand = {kMigrateCutoverUsage, WithoutFlags<RunMigrateCutover>};
+constexpr CliCommand kMigrateCutoverCommand = {kMigrateCutoverUsage,
+                                               WithFlags<MigrateCutoverFlags, RunMigrateCutover>};
 constexpr CliCommand kMigrateAbortCommand = {kMigrateAbortUsage, WithoutFlags<RunMigrateAbort>};
 
 }  // namespace cairn::ctl
