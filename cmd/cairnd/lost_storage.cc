@@ -24,6 +24,7 @@
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/locked_directory.h"
 #include "kv/datadir/member_folder.h"
+#include "kv/model/text.h"
 #include "kv/node/node_options.h"
 #include "kv/node/supervision/report_exchange.h"
 #include "kv/recovery/repair/offline_probes.h"
@@ -130,7 +131,7 @@ void ReportLoss(const Settings& settings) {
            {{"advice",
              fmt::format("mount or move the data back, or run '{} snapshot restore FILE --data-dir {}' with "
                          "this member's settings; to start without the data, restart the service",
-                         settings.as_etcd ? "etcdutl" : "cairnctl", settings.data_directory)}});
+                         settings.as_etcd ? "etcdutl" : "cairnctl", ShellWord(settings.data_directory))}});
   sd_notifyf(0, "STATUS=Waiting: %s", kWaitsForData);
 }
 

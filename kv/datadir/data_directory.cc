@@ -11,6 +11,7 @@
 
 #include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/locked_directory.h"
+#include "kv/model/text.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 
@@ -97,9 +98,9 @@ absl::Status DataDirectory::CheckNotForeign(const std::string& path, const std::
     return Reject(
         "{0} looks like a data directory of etcd, but member/snap/db is missing or this user may not read "
         "it; "
-        "start as its owner, import it with 'cairnctl snapshot restore {0} --data-dir {1}' "
+        "start as its owner, import it with 'cairnctl snapshot restore {2} --data-dir {1}' "
         "(docs/from-etcd/migration.md), or give another --data-dir to start empty",
-        each, each == path ? "NEW-DIRECTORY" : path);
+        each, each == path ? "NEW-DIRECTORY" : ShellWord(path), ShellWord(each));
   }
   return CheckEmpty(path, {log_path, path + "/store"});
 }

@@ -75,8 +75,8 @@ class ProductionChecklist(Procedures):
 
         [doctor] = self.blocks("Examine the cluster")
         findings = {each["check"] for each in json.loads(first.attempt(doctor.script.rstrip() + " -w json")[1])["findings"]}
-        self.assertLessEqual(findings, CAUSED_BY_LOAD)
-        if not findings:
+        self.assertLessEqual(findings, {*CAUSED_BY_LOAD, "state-new"})  # That note lasts until a restart.
+        if not findings & CAUSED_BY_LOAD:
             self.run_block(doctor)
         self.assertEqual(self.unread, set(), "sections whose commands were not run")
 

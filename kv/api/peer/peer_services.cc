@@ -17,6 +17,7 @@
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
 #include "kv/membership/member_changes.h"
+#include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/telemetry/trace/span_pipeline.h"
@@ -130,8 +131,9 @@ class PeerServicesImpl final : public PeerServices {
     if (member->incarnation) {
       return absl::FailedPreconditionError(fmt::format(
           "member {:x} with the peer URLs {} has had data, and what it promised is lost with them: put a new "
-          "member in its place ('cairnctl member replace {:x} NEW-URL')",
-          member->id, JoinText(urls, ","), member->id));
+          "member in its place (`{}`)",
+          member->id, JoinText(urls, ","),
+          CtlCommand(*members, fmt::format("member replace {:x} NEW-URL", member->id))));
     }
     const ClusterVersion supported = std::max(request.supported_cluster_version(), kFirstClusterVersion);
     if (const ClusterVersion needed = backend_.deps.cluster.version(); supported < needed) {

@@ -12,6 +12,7 @@
 
 #include "kv/api/protocol/errors.h"
 #include "kv/apply/space_cost.h"
+#include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
 #include "kv/store/deletion_price.h"
@@ -102,8 +103,9 @@ std::string ArgumentsOfDel(const DeletedKeys& keys) {
   return fmt::format("-- {} {}", ShellWord(range.begin), ShellWord(range.end));
 }
 
-// Returns a command that deletes the first of `keys` for about `bytes`, or an empty string. The command
-// deletes fewer if the budget has fallen by then, as it can by any factor on a disk that is almost full.
+// Returns cairnctl's arguments that delete the first of `keys` for about `bytes`, or an empty string. The
+// command deletes fewer if the budget has fallen by then, as it can by any factor on a disk that is almost
+// full.
 std::string CommandForAPart(Reader& reader, const DeletedKeys& keys, std::uint64_t bytes) {
   // The price is unfinished only if that many keys fit, and there are more.
   const auto fit = [&](std::uint64_t first) {
@@ -112,22 +114,23 @@ std::string CommandForAPart(Reader& reader, const DeletedKeys& keys, std::uint64
   std::uint64_t count = 0;
   for (std::uint64_t next = 1; fit(next); next += next / 2 + 1) count = next;
   const std::string arguments = ArgumentsOfDel(keys);
-  return count == 0 || arguments.empty() ? "" : fmt::format("cairnctl del --limit={} {}", count, arguments);
+  return count == 0 || arguments.empty() ? "" : fmt::format("del --limit={} {}", count, arguments);
 }
 
 // The part takes half of the budget, which leaves the rest to expiries and other clients.
 absl::Status DoesNotFit(const Backend& backend, const CallerIdentity& caller,
                         const std::optional<DeletedKeys>& keys, std::uint64_t budget) {
-  constexpr std::string_view kCompaction = "cairnctl compaction --physical --latest";
+  const auto members = backend.deps.members();
+  const std::string compaction = CtlCommand(*members, "compaction --physical --latest");
   Reader& reader = backend.deps.reader;
   const bool may_compact = backend.access.Check(caller, AccessLevel::kRoot).ok();
   const std::string_view who = may_compact ? "" : ", as root,";
   const std::string part = keys ? CommandForAPart(reader, *keys, budget / 2) : "";
   std::string advice = "delete fewer keys at a time, or free some disk space";
   if (!part.empty()) {
-    advice = fmt::format("delete a part{} with `{} && {}`", who, part, kCompaction);
+    advice = fmt::format("delete a part{} with `{} && {}`", who, CtlCommand(*members, part), compaction);
   } else if (reader.compacted_revision() < reader.current_revision()) {
-    advice = fmt::format("delete fewer keys at a time, or run{} `{}`", who, kCompaction);
+    advice = fmt::format("delete fewer keys at a time, or run{} `{}`", who, compaction);
   }
   return absl::ResourceExhaustedError(fmt::format(
       "{}: a deletion takes disk space until it is compacted, and this one needs more than the {} "

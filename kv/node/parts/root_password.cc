@@ -129,7 +129,7 @@ class RootPassword final : public AuthGate {
   void Finish() {
     was_enabled_ = true;
     if (!RootHasThePassword())
-      LogWarning(fmt::format("root has another password than {}; only 'cairnctl user passwd root' changes it",
+      LogWarning(fmt::format("root has another password than {}; only 'cairnctl user passwd' changes it",
                              options_.setting));
   }
 

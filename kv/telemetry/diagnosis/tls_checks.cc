@@ -72,7 +72,7 @@ void CheckPeerAuthority(const MemberReport& member, const Commands& commands, Fi
                  .cause = "A client's certificate may open the peer port of " + DisplayName(member),
                  .summary = "A client's certificate may open the members' peer ports",
                  .evidence = "Both ports trust one CA, and the peer port accepts any name, so a client whose "
-                             "certificate is also valid for a server can bypass its permissions.",
+                             "certificate resembles a member's can bypass its permissions.",
                  .advice = "Set --peer-cert-allowed-cn on every member, or give the peers their own CA.",
                  .command = commands.Log(member)});
 }

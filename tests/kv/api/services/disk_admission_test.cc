@@ -73,7 +73,8 @@ class DiskAdmission : public ApiOnDatabase {
   // Runs the commands that `request` is rejected with until it succeeds. Returns how many it took.
   int FollowAdvice(const std::function<grpc::Status()>& request) {
     const std::regex advice(
-        "`cairnctl del --limit=([0-9]+) -- a/ a0 && cairnctl compaction --physical --latest`");
+        "`cairnctl --endpoints=[^ ]+ del --limit=([0-9]+) -- a/ a0 && "
+        "cairnctl --endpoints=[^ ]+ compaction --physical --latest`");
     for (int commands = 0; commands < 100; ++commands) {
       const grpc::Status status = request();
       if (status.ok()) return commands;
@@ -121,7 +122,8 @@ TEST_F(DiskAdmission, TheAdviceNamesOnlyTheRequestsOwnBounds) {
 TEST_F(DiskAdmission, TheAdviceForALeaseCountsKeysThatFit) {
   const std::string message = Revoke().error_message();
   std::smatch match;
-  ASSERT_TRUE(std::regex_search(message, match, std::regex("`cairnctl del --limit=([0-9]+) --lease=5 && ")))
+  ASSERT_TRUE(std::regex_search(message, match,
+                                std::regex("`cairnctl --endpoints=[^ ]+ del --limit=([0-9]+) --lease=5 && ")))
       << message;
   const int keys = std::stoi(match[1]);
   EXPECT_GT(keys, 5);
