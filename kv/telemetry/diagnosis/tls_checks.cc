@@ -71,7 +71,7 @@ void CheckPeerAuthority(const MemberReport& member, const Commands& commands, Fi
                  .members = {DisplayName(member)},
                  .cause = "A client's certificate may open the peer port of " + DisplayName(member),
                  .summary = "A client's certificate may open the members' peer ports",
-                 .evidence = "Both ports trust one CA, and the peer port accepts any name, so a client whose "
+                 .evidence = "Both ports trust one CA, and the peer port lists no names, so a client whose "
                              "certificate resembles a member's can bypass its permissions.",
                  .advice = "Set --peer-cert-allowed-cn on every member, or give the peers their own CA.",
                  .command = commands.Log(member)});
