@@ -72,24 +72,26 @@ bool EmptyFounder::IsOfGrownCluster(const raft::Hello& hello, const Members& mem
 // Whether the caller has the cluster that this member's was founded in place of. That needs a cluster that
 // has come to serve and began empty, since a restore is always on purpose.
 //
-// A caller that has recorded another directory for this member has another history. If it has never run in
-// this one, this one was founded without it, so the caller's is the earlier. Any other caller with another
-// history may be a stray disk of a cluster that was wiped on purpose, and counts only just after the
-// founding.
+// A caller that has recorded another directory for this member has another history, but either may be the
+// original. Just after the founding, it is the caller's. Later the caller may be a stray disk, so it counts
+// only if this cluster was founded without it and has committed less.
 bool EmptyFounder::IsReturningFounder(const raft::Hello& hello, const Members& members) const {
   const MemberInfo* const self = members.Find(identity_.member);
   if (self == nullptr || self->incarnation != identity_.incarnation) return false;
   if (hello.cluster != identity_.cluster) {
     const auto has_run = [](const MemberInfo& member) { return member.incarnation.has_value(); };
-    return IsOfRecoveredCluster(hello) && !std::ranges::all_of(members.members, has_run) &&
-           BeganEmpty(lineage_);
+    // A member that has been added to a cluster starts empty too.
+    const bool has_only_founders = identity_.cluster == ClusterIdOf(members.config.All());
+    return IsOfRecoveredCluster(hello) && has_only_founders &&
+           !std::ranges::all_of(members.members, has_run) && BeganEmpty(lineage_);
   }
   const MemberInfo* const caller = members.Find(hello.member);
   const auto recorded = hello.lineage.incarnations.find(identity_.member);
   const bool knows_another_directory =
       recorded != hello.lineage.incarnations.end() && recorded->second != identity_.incarnation;
-  return knows_another_directory && caller != nullptr && (!caller->incarnation || HasJustFounded()) &&
-         BeganEmpty(lineage_);
+  if (!knows_another_directory || caller == nullptr || !BeganEmpty(lineage_)) return false;
+  return HasJustFounded() ||
+         (!caller->incarnation && hello.lineage.committed.index > lineage_.known().committed.index);
 }
 
 void EmptyFounder::OnHello(const raft::Hello& hello, const Members& members) {

@@ -18,7 +18,9 @@ HistoryNeed NeedOfHistorySpace(const SpaceInUse& space) {
   constexpr std::uint64_t kDefaultQuotaOfEtcd = std::uint64_t{2} << 30;
   const std::uint64_t spare = space.free_bytes - std::min(space.free_bytes, space.low_bytes);
   const bool is_short = spare < std::min(space.low_bytes / 2, space.store_bytes);
-  if (space.followers_reject_puts || (is_short && space.free_bytes + space.store_bytes > space.low_bytes))
+  // A low disk recovers a quarter above its threshold, so a smaller store frees too little on any follower.
+  const bool may_help_followers = space.followers_reject_puts && space.store_bytes > space.low_bytes / 4;
+  if (may_help_followers || (is_short && space.free_bytes + space.store_bytes > space.low_bytes))
     return HistoryNeed::kUrgent;
   const bool is_needed = space.has_quota || space.any_disk_is_low ||
                          space.store_bytes > kDefaultQuotaOfEtcd || space.store_bytes > spare / 3;

@@ -188,6 +188,8 @@ class EmptyDisksTest(LostMajorityCase):
 
     def test_an_empty_majority_stops_for_good_when_the_survivor_returns(self):
         survivor, *lost = self.start_with_data()
+        for _ in range(15):
+            self.put(survivor, "first")
         stop(survivor)
         wipe(*lost)
         for _ in range(2):  # A restart does not make it an established cluster.
@@ -198,6 +200,28 @@ class EmptyDisksTest(LostMajorityCase):
         self.assert_stopped_by(survivor, *lost)
         stop(survivor)
         self.assertIn("has founded another beside it", lost[0].start_refused()[1])
+
+    def test_a_founder_that_ran_only_in_an_empty_cluster_does_not_stop_the_original(self):
+        self.cluster = Cluster(cairnd_from_environment())
+        self.addCleanup(self.cluster.close)
+        *originals, late = self.cluster.nodes
+        start_listening(*originals)
+        self.cluster.wait_ready(originals)
+        for _ in range(15):
+            self.put(originals[0], "first")
+        stop(*originals)
+        for node in originals:
+            node.data.rename(f"{node.data}.volume")
+        start_listening(*self.cluster.nodes)
+        self.cluster.wait_ready()
+        wipe(*originals)
+        for node in originals:
+            os.rename(f"{node.data}.volume", node.data)
+        start_listening(*originals)
+        for node in originals:
+            wait_for_log(node, "split history")
+        self.put(originals[0], "second")
+        self.assertEqual([node.process.poll() for node in originals], [None, None])
 
     def test_a_cluster_that_all_founders_began_anew_stops_only_just_after_that(self):
         survivor, *lost = nodes = self.start_with_data()

@@ -18,6 +18,7 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -139,6 +140,18 @@ const std::shared_ptr<QueuedSink>& AllOutputs() {
   return *outputs;
 }
 
+// Libraries log the cause of an abort just before it.
+void OnAbort(int signal) {
+  AllOutputs()->DrainInSignalHandler();
+  std::signal(signal, SIG_DFL);
+  std::raise(signal);
+}
+
+void FlushLogAtTheEnd() {
+  std::atexit([] { FlushLog(); });
+  std::signal(SIGABRT, OnAbort);
+}
+
 // The stream's lock keeps the log's own lines out of the middle of these. They go first between two parts, or
 // they would wait for the whole backlog.
 int WriteToStream(std::FILE* stream, std::string_view& lines) {
@@ -210,7 +223,7 @@ absl::Status SetUpLog(const LogSettings& settings) {
   line_format.store(settings.format, std::memory_order_relaxed);
   spdlog::set_default_logger(std::move(logger));
   static std::once_flag registered;
-  std::call_once(registered, [] { std::atexit([] { FlushLog(); }); });
+  std::call_once(registered, FlushLogAtTheEnd);
   return absl::OkStatus();
 }
 

@@ -1,19 +1,25 @@
 #include "kv/telemetry/log/queued_sink.h"
 
 #include <cstdio>
+#include <ctime>
 #include <span>
 #include <utility>
 
 namespace cairn::kv {
 namespace {
 
-void WriteBatchTo(spdlog::sinks::sink& output, std::span<const spdlog::details::log_msg_buffer> batch) {
+// An error, such as a full disk, costs only the one line.
+void ReportingErrors(const auto& write) {
   try {
-    for (const auto& message : batch) output.log(message);
-    output.flush();
-  } catch (const spdlog::spdlog_ex& error) {  // Such as a full disk. The next batch tries again.
+    write();
+  } catch (const spdlog::spdlog_ex& error) {
     std::fprintf(stderr, "cairnd: cannot write the log: %s\n", error.what());
   }
+}
+
+void WriteBatchTo(spdlog::sinks::sink& output, std::span<const spdlog::details::log_msg_buffer> batch) {
+  for (const auto& message : batch) ReportingErrors([&] { output.log(message); });
+  ReportingErrors([&] { output.flush(); });
 }
 
 }  // namespace
@@ -38,7 +44,14 @@ void QueuedSink::log(const spdlog::details::log_msg& message) {
 
 void QueuedSink::Drain(std::chrono::milliseconds timeout) {
   std::unique_lock lock(mu_);
-  written_.wait_for(lock, timeout, [this, target = lines_queued_] { return lines_written_ >= target; });
+  written_.wait_for(lock, timeout,
+                    [this, target = lines_queued_.load()] { return lines_written_ >= target; });
+}
+
+void QueuedSink::DrainInSignalHandler() const {
+  constexpr timespec kMillisecond{.tv_sec = 0, .tv_nsec = 1'000'000};
+  const std::uint64_t target = lines_queued_;
+  for (int waited = 0; waited < 100 && lines_written_ < target; ++waited) ::nanosleep(&kMillisecond, nullptr);
 }
 
 void QueuedSink::Run(const std::stop_token& stop) {

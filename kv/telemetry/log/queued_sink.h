@@ -3,6 +3,7 @@
 #include <spdlog/details/log_msg_buffer.h>
 #include <spdlog/sinks/sink.h>
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -31,6 +32,7 @@ class QueuedSink final : public spdlog::sinks::sink {
   void SetOutputs(std::vector<spdlog::sink_ptr> outputs);
   // Waits until the lines so far are written, for at most `timeout`.
   void Drain(std::chrono::milliseconds timeout);
+  void DrainInSignalHandler() const;  // Likewise for 0.1 s, without a lock.
 
   void log(const spdlog::details::log_msg& message) override;
   // Each batch is flushed, and each output has its own formatter.
@@ -50,8 +52,8 @@ class QueuedSink final : public spdlog::sinks::sink {
   std::vector<spdlog::details::log_msg_buffer> queue_;
   std::size_t queue_bytes_ = 0;
   std::uint64_t dropped_ = 0;  // Since the last batch. Invariant: 0 while the queue is empty.
-  std::uint64_t lines_queued_ = 0;
-  std::uint64_t lines_written_ = 0;
+  std::atomic<std::uint64_t> lines_queued_ = 0;
+  std::atomic<std::uint64_t> lines_written_ = 0;
   Thread thread_{"cairn-messages", [this](const std::stop_token& stop) { Run(stop); }};
 };
 

@@ -110,8 +110,12 @@ TEST(HistoryNeed, FollowsTheSpaceThatIsFree) {
   EXPECT_EQ(need(399), HistoryNeed::kUrgent);
   EXPECT_EQ(need(201), HistoryNeed::kUrgent);
   EXPECT_EQ(need(200), HistoryNeed::kRetention) << "no compaction would help";
-  EXPECT_EQ(NeedOfHistorySpace({.any_disk_is_low = true, .followers_reject_puts = true}),
-            HistoryNeed::kUrgent);
+  const auto beside_low_followers = [](std::uint64_t store) {
+    return NeedOfHistorySpace(
+        {.store_bytes = store, .low_bytes = 300, .any_disk_is_low = true, .followers_reject_puts = true});
+  };
+  EXPECT_EQ(beside_low_followers(100), HistoryNeed::kUrgent);
+  EXPECT_EQ(beside_low_followers(5), HistoryNeed::kRetention);
 }
 
 TEST_F(AutoCompactionTest, AnUrgentNeedShortensTheHistoryStepByStep) {

@@ -65,6 +65,17 @@ TEST(LimitedWarning, LogsABurstAndCountsTheRest) {
   EXPECT_THAT(log, testing::EndsWith("failed cause=late suppressed=7\n"));
 }
 
+TEST(LogDeathTest, TheLinesBeforeAnAbortAreWritten) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // A forked process would lack the log's thread.
+  EXPECT_DEATH(
+      {
+        SetUpLog({}).IgnoreError();
+        LogError("the cause");
+        std::abort();
+      },
+      "the cause");
+}
+
 // Its reader takes nothing until `reads` is set.
 class BlockedOutput final : public spdlog::sinks::base_sink<std::mutex> {
  public:
