@@ -28,6 +28,8 @@ NOT_YET = {
 DIFFERENCES = {
     # Two members can be brought in at once; etcd 3.6 has a flag for that.
     "several learners": {"etcd": False, "cairn": True},
+    # In cairn it has no vote until it has caught up, and the list says so.
+    "an unstarted voter is listed as a learner": {"etcd": "false", "cairn": "true"},
     # 3.4 lets its own deadline through.
     "write without a majority": {"etcd": ("UNKNOWN", "context deadline exceeded"),
                                  "cairn": ("UNAVAILABLE", "etcdserver: request timed out")},

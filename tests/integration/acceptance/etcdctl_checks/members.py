@@ -15,7 +15,7 @@ def _(t):
           ("n4", node.peer_url, "existing"))
     equal(sorted(settings["ETCD_INITIAL_CLUSTER"].split(",")),
           sorted([f"{n.name}={n.peer_url}" for n in t.cluster.nodes] + [f"n4={node.peer_url}"]))
-    t.wait_for_member(f"{member}, unstarted, , {node.peer_url}, , false")
+    t.wait_for_member(f"{member}, unstarted, , {node.peer_url}, , {t.difference('an unstarted voter is listed as a learner')}")
 
 
 @check("member add refuses a peer URL that another member has", "members")
@@ -68,7 +68,7 @@ def _(t):
     before, after = JoiningNode(t.cluster, "n4").peer_url, JoiningNode(t.cluster, "n4").peer_url
     member, _settings = t.add_member("n4", before)
     matches(re.compile(rf"Member +{member} updated in cluster {MEMBER}\n"), t.change("update", member, f"--peer-urls={after}").stdout)
-    t.wait_for_member(f"{member}, unstarted, , {after}, , false")
+    t.wait_for_member(f"{member}, unstarted, , {after}, , {t.difference('an unstarted voter is listed as a learner')}")
 
 
 @check("member remove and member update refuse an unknown member", "members")
