@@ -74,7 +74,8 @@ bool EmptyFounder::IsOfGrownCluster(const raft::Hello& hello, const Members& mem
 //
 // A caller that has recorded another directory for this member has another history, but either may be the
 // original. Just after the founding, it is the caller's. Later the caller may be a stray disk, so it counts
-// only if this cluster was founded without it and has committed less.
+// only if this cluster was founded without it and has committed less, and the operator has not confirmed it
+// with the state `existing`.
 bool EmptyFounder::IsReturningFounder(const raft::Hello& hello, const Members& members) const {
   const MemberInfo* const self = members.Find(identity_.member);
   if (self == nullptr || self->incarnation != identity_.incarnation) return false;
@@ -90,8 +91,8 @@ bool EmptyFounder::IsReturningFounder(const raft::Hello& hello, const Members& m
   const bool knows_another_directory =
       recorded != hello.lineage.incarnations.end() && recorded->second != identity_.incarnation;
   if (!knows_another_directory || caller == nullptr || !BeganEmpty(lineage_)) return false;
-  return HasJustFounded() ||
-         (!caller->incarnation && hello.lineage.committed.index > lineage_.known().committed.index);
+  return HasJustFounded() || (!settings_.joins && !caller->incarnation &&
+                              hello.lineage.committed.index > lineage_.known().committed.index);
 }
 
 void EmptyFounder::OnHello(const raft::Hello& hello, const Members& members) {
@@ -104,7 +105,8 @@ void EmptyFounder::OnHello(const raft::Hello& hello, const Members& members) {
       "beside it. Bring its own directory back, or {}",
       hello.member,
       is_alone ? "put a new member in its place ('cairnctl member replace')"
-               : "recover the cluster from that member, as after a lost quorum");
+               : "recover the cluster from that member, as after a lost quorum. If that member's data is the "
+                 "obsolete one, first stop that member and replace it");
 }
 
 std::string EmptyFounder::evidence() const {

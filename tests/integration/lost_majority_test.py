@@ -201,6 +201,23 @@ class EmptyDisksTest(LostMajorityCase):
         stop(survivor)
         self.assertIn("has founded another beside it", lost[0].start_refused()[1])
 
+    def test_a_stray_founder_does_not_stop_a_cluster_that_was_restarted_as_existing(self):
+        stray, *kept = self.start_with_data()
+        for _ in range(15):
+            self.put(stray, "first")
+        stop(stray)
+        wipe(*kept)
+        start_listening(*kept)
+        self.cluster.wait_ready(kept)
+        stop(*kept)
+        for node in kept:
+            node.joins = self.cluster.founders
+        start_listening(*kept, stray)
+        for node in kept:
+            wait_for_log(node, "split history")
+        self.put(kept[0], "second")
+        self.assertEqual([node.process.poll() for node in kept], [None, None])
+
     def test_a_founder_that_ran_only_in_an_empty_cluster_does_not_stop_the_original(self):
         self.cluster = Cluster(cairnd_from_environment())
         self.addCleanup(self.cluster.close)
