@@ -186,11 +186,17 @@ class TenantsTest(ArchiveCase):
             new, read = login(node, "a"), {**prefix("a"), "revision": written}
             nested = [{"request_put": {"key": b"a/k"}}, {"request_txn": {"success": [{"request_range": read}]}}]
             for call, fields in ((new.Range, read), (new.RangeStream, read), (new.Txn, {"success": [{"request_range": read}]}),
-                                 (new.Txn, {"success": nested}), (new.Changes, {**prefix("a"), "first_revision": deleted}),
+                                 (new.Txn, {"success": nested}), (new.Changes, {**prefix("a"), "first_revision": written}),
                                  (new.Pipeline, {"session": new.Open().id, "first": 1,
                                                  "commands": [{"request_txn": {"success": nested}}]})):
                 self.assertIn("has been compacted", outcome(call, **fields), fields)
-            self.assertEqual([each.kv.key for each in new.Changes(**prefix("a")).changes], [b"a/new"])
+            for first in (0, deleted):
+                self.assertEqual([each.kv.key for each in new.Changes(**prefix("a"), first_revision=first).changes], [b"a/new"])
+            for selection, keys in ((["a/", "--prefix"], 1), (["a/new"], 1), (["a/secret/k"], 0)):
+                report = json.loads(run(node, "history", *selection, "-w", "json", as_user("a")))
+                self.assertEqual((report["from"], len(report["changes"])), (deleted, keys), selection)
+            early = ctl(node.client, "history", "a/new", f"--from={written}", as_user("a"), code=1)
+            self.assertIn(f"starts at revision {deleted}", early.decode())
             self.assertNotIn("secret", str(new.PrefixSizes(**{"prefix": b"a/", "from": {"revision": 1, "last_revision": own}})))
             for start, expected in ((deleted, (own, 0)), (own, (0, 1))):
                 with contextlib.closing(new.stream("Watch")) as watch:

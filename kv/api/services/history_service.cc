@@ -20,7 +20,7 @@ using cairn::v1::ResolveRequest;
 constexpr std::size_t kChangesPageBytes = 1 << 20;
 constexpr std::size_t kRunsPerStampRead = 64;
 
-absl::StatusOr<KvResult> ResolveOnWorker(Backend& backend, const ResolveRequest& request) {
+absl::StatusOr<KvResult> ResolveOnWorker(Backend& backend, const ResolveRequest& request, Revision hidden) {
   if (std::min({request.revision(), request.unix_ms(), request.ms_ago()}) < 0)
     return absl::InvalidArgumentError("a moment cannot be negative");
   Moment moment = std::chrono::milliseconds(request.ms_ago());
@@ -31,7 +31,7 @@ absl::StatusOr<KvResult> ResolveOnWorker(Backend& backend, const ResolveRequest&
                          ResolveMoment(reader, moment, backend.options.wall_clock()));
   cairn::v1::ResolveResponse response;
   response.set_revision(revision.value());
-  response.set_oldest_revision(std::max(reader.compacted_revision(), kFirstRevision).value());
+  response.set_oldest_revision(std::max({reader.compacted_revision(), hidden, kFirstRevision}).value());
   response.set_max_txn_ops(backend.options.max_txn_ops);
   response.set_max_request_bytes(static_cast<std::int64_t>(backend.options.max_request_bytes));
   response.set_now_unix_ms(backend.options.wall_clock().value());
@@ -95,8 +95,10 @@ absl::StatusOr<KvResult> ReadChangesPage(Reader& reader, const ChangesRequest& r
   const Revision last = request.last_revision() > 0 ? Revision{request.last_revision()} : current;
   if (last > current) return errors::FutureRevision();
   RevisionId from{.main = Revision{request.first_revision()}, .sub = request.first_change()};
-  if (request.first_revision() <= 0) from = {.main = std::max(reader.compacted_revision(), Next(hidden))};
-  if (from.main <= hidden) return errors::Compacted();
+  if (request.first_revision() <= 0) from = {.main = std::max(reader.compacted_revision(), hidden)};
+  if (from.main < hidden) return errors::Compacted();
+  // The oldest revision that the caller can read still has the earlier tenant's changes.
+  if (from.main == hidden) from = {.main = Next(hidden)};
   ChangesResponse page;
   if (from.main > last) return ResultOf(page, current);
   const KeyRange range = KeyRange::FromRequest(request.key(), request.range_end());
@@ -119,7 +121,13 @@ absl::StatusOr<KvResult> ReadChangesPage(Reader& reader, const ChangesRequest& r
 Task ServeResolve(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<ResolveRequest>());
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
-  const auto resolve = [request](Backend& backend) { return ResolveOnWorker(backend, *request); };
+  const Revision hidden = request->key().empty()
+                              ? Revision{0}
+                              : HiddenThrough(call.backend(), call.caller(),
+                                              KeyRange::FromRequest(request->key(), request->range_end()));
+  const auto resolve = [request, hidden](Backend& backend) {
+    return ResolveOnWorker(backend, *request, hidden);
+  };
   co_return co_await RespondFromWorker(call, call.backend().range_worker, resolve);
 }
 

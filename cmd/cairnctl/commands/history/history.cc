@@ -147,7 +147,7 @@ absl::StatusOr<kv::Revision> ResolveEnd(const Timelines& timelines, const kv::Mo
 absl::Status ListHistory(CommandContext& context, const TimelineQuery& query, ChangeReport& report,
                          const HistoryFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const Timelines timelines,
-                         OpenTimelines(context, flags.timeline, /*needs_cluster=*/false));
+                         OpenTimelines(context, flags.timeline, /*needs_cluster=*/false, query.keys.span));
   KeyTimeline& past = timelines.past();
   CAIRN_ASSIGN_OR_RETURN(const kv::Revision from,
                          query.from ? ResolveStart(timelines, *query.from) : past.oldest());

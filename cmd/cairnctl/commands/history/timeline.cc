@@ -91,10 +91,14 @@ absl::Status CheckNoSignal() {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ClusterTimeline>> ClusterTimeline::Open(CommandContext& context) {
+absl::StatusOr<std::unique_ptr<ClusterTimeline>> ClusterTimeline::Open(CommandContext& context,
+                                                                       const KeySpan& span) {
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+  v1::ResolveRequest request;
+  request.set_key(span.key);
+  request.set_range_end(span.end);
   CAIRN_ASSIGN_OR_RETURN(v1::ResolveResponse present,
-                         CallHistory(context, v1::ResolveRequest(), &v1::History::Stub::Resolve));
+                         CallHistory(context, request, &v1::History::Stub::Resolve));
   return std::make_unique<ClusterTimeline>(context, std::move(present));
 }
 
@@ -105,6 +109,8 @@ absl::StatusOr<kv::Revision> ClusterTimeline::Resolve(const kv::Moment& moment) 
   if (const auto* ago = std::get_if<std::chrono::milliseconds>(&moment)) request.set_ms_ago(ago->count());
   CAIRN_ASSIGN_OR_RETURN(const v1::ResolveResponse response,
                          CallHistory(context_, request, &v1::History::Stub::Resolve));
+  if (response.revision() < present_.oldest_revision())
+    return absl::OutOfRangeError(fmt::format("the history of these keys starts at revision {}", oldest()));
   return std::min(kv::Revision{response.revision()}, newest());
 }
 

@@ -55,8 +55,9 @@ struct TimelinePoint {
 // A cluster's uncompacted history, read with the caller's permissions.
 class ClusterTimeline final : public KeyTimeline {
  public:
-  // Prepares the client of `context`, which must outlive the timeline.
-  static absl::StatusOr<std::unique_ptr<ClusterTimeline>> Open(CommandContext& context);
+  // Prepares the client of `context`, which must outlive the timeline. oldest() is that of `span`, if it is
+  // set.
+  static absl::StatusOr<std::unique_ptr<ClusterTimeline>> Open(CommandContext& context, const KeySpan& span);
   ClusterTimeline(CommandContext& context, v1::ResolveResponse present)
       : context_(context), present_(std::move(present)) {}
 

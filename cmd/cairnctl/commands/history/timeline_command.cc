@@ -74,11 +74,11 @@ void TimelineFlags::AddTo(FlagSet& flags, std::string from_help, std::string to_
 }
 
 absl::StatusOr<Timelines> OpenTimelines(CommandContext& context, const TimelineFlags& flags,
-                                        bool needs_cluster) {
+                                        bool needs_cluster, const KeySpan& span) {
   const FlagSet& given = context.flags();
   Timelines timelines;
   if (needs_cluster || !given.IsSet("archive")) {
-    CAIRN_ASSIGN_OR_RETURN(timelines.cluster, ClusterTimeline::Open(context));
+    CAIRN_ASSIGN_OR_RETURN(timelines.cluster, ClusterTimeline::Open(context, span));
   }
   if (given.IsSet("archive")) {
     CAIRN_ASSIGN_OR_RETURN(auto archive,

@@ -46,7 +46,7 @@ struct Timelines {
 };
 
 absl::StatusOr<Timelines> OpenTimelines(CommandContext& context, const TimelineFlags& flags,
-                                        bool needs_cluster);
+                                        bool needs_cluster, const KeySpan& span = {});
 
 struct TimelineOutput {
   std::string_view command;  // For errors.
