@@ -141,7 +141,7 @@ class DoctorTest(DoctorCase):
 
     def test_failing_backups_and_names_that_are_not_text(self):
         cluster = Cluster(cairnd_from_environment(), extra=["--backup-interval=1s"])
-        backups = cluster.directory / "a b'$(touch ran)\x1b[2J\udce9"
+        backups = cluster.directory / "a b'$(touch ran)\x9b2J\udce9"
         backups.write_text("in the way")
         cluster.extra.append(f"--backup-dir={backups}")
         first, *_ = self.start(cluster)

@@ -16,8 +16,15 @@ HOSTILE = "a\x1b[2J\nerror forged\x9b\udce9"
 class LogTextTest(unittest.TestCase):
     def lines_of(self, log_format):
         cluster = Cluster(cairnd_from_environment(), nodes=1)
+        self.addCleanup(cluster.close)
         node, = cluster.nodes
-        node.data = cluster.directory / HOSTILE
+        # A start without data refuses such a path.
+        node.start()
+        cluster.wait_ready()
+        node.signal(signal.SIGTERM)
+        node.wait()
+        node.log.unlink()
+        node.data = node.data.rename(cluster.directory / HOSTILE)
         node.extra = [f"--log-format={log_format}", "--enable-log-rotation",
                       "--log-rotation-config-json=" + json.dumps({HOSTILE[:-1]: 1})]
         with cluster, grpc.insecure_channel(node.client) as channel:
