@@ -276,9 +276,10 @@ WrittenPaths WriteUserCertificate(const std::string& directory, const std::strin
   CAIRN_ASSIGN_OR_RETURN(const KeyPair authority, files.ReadAuthority());
   CAIRN_ASSIGN_OR_RETURN(const bool exists, files.Has(user));
   if (exists) {
-    return absl::FailedPreconditionError(fmt::format(
-        "{}.crt exists; `cert renew` extends it. For a new key, run `cert revoke` and remove both files",
-        files.Stem(user)));
+    return absl::FailedPreconditionError(
+        fmt::format("{}.crt exists; `cert renew` extends it unless it is revoked. For a new key, run `cert "
+                    "revoke` and remove both files",
+                    files.Stem(user)));
   }
   const CertificateRequest request{
       .common_name = user, .use = CertificateRequest::Use::kClient, .hosts = hosts, .days = days};
