@@ -265,8 +265,8 @@ class TenantsTest(ArchiveCase):
             self.assertEqual((quota["limit_bytes"], quota["limit_keys"]), (size, 7))
         self.assertIn(" 14% ", run(node, "quota", "list"))  # One of seven keys.
         self.assertIn("overlaps with 'a/'", run(node, "quota", "set", "a", "--bytes=1", code=1))
-        for prefix in (b'"}\n\x1b', b"\xff", rb"\xff"):
-            run(node, "quota", "set", prefix, "--bytes=1")
+        for odd in (b'"}\n\x1b', b"\xff", rb"\xff"):
+            run(node, "quota", "set", odd, "--bytes=1")
         for form in ("simple", "table", "fields", "json"):
             self.assertRegex(run(node, "quota", "list", "-w", form), r"^[ -~\n]*a/[ -~\n]*$")
         series = [line for line in http_get(node.client, "/metrics")[1].splitlines() if line.startswith("cairn_quota_used_bytes")]

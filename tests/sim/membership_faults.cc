@@ -14,11 +14,6 @@ namespace {
 
 using Kind = raft::MembershipStep::Kind;
 
-void ProposeRoleChange(SimProcess& leader, Kind kind, std::uint64_t member) {
-  leader.ChangeMembership({.steps = {{.kind = kind, .id = raft::NodeId{member}}}, .context = ""},
-                          [](const auto& /*result*/) {});
-}
-
 }  // namespace
 
 void Demotion::Begin(std::uint64_t leader, const std::vector<std::uint64_t>& members) {
@@ -32,6 +27,11 @@ void Demotion::Begin(std::uint64_t leader, const std::vector<std::uint64_t>& mem
     });
     delay += cluster_.rng().Below(8'000);  // About as long as a commit takes.
   }
+}
+
+void Demotion::ProposeRoleChange(SimProcess& leader, Kind kind, std::uint64_t member) {
+  leader.ChangeMembership({.steps = {{.kind = kind, .id = raft::NodeId{member}}}, .context = ""},
+                          [open = open_requests_](const auto& /*result*/) mutable { open.reset(); });
 }
 
 void Demotion::End() { Step(round_); }
@@ -57,6 +57,8 @@ void Demotion::Promote(std::uint64_t leader) {
     if (!state.config().IsVoter(raft::NodeId{member}))
       return ProposeRoleChange(process, Kind::kAddVoter, member);
   }
+  // A leader holds a demotion outside its log until the remaining voters have responded.
+  if (open_requests_.use_count() > 1) return;
   members_.clear();
   ++round_;
 }

@@ -3,6 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -12,6 +13,7 @@
 namespace cairn::sim {
 
 class Cluster;
+class SimProcess;
 
 // Demotes voters, possibly the leader, without waiting between changes, and later promotes them again. One or
 // two voters with up-to-date learners expose bugs that count learners in a quorum.
@@ -28,10 +30,13 @@ class Demotion {
  private:
   void Step(std::uint64_t round);
   void Promote(std::uint64_t leader);
+  void ProposeRoleChange(SimProcess& leader, raft::MembershipStep::Kind kind, std::uint64_t member);
 
   Cluster& cluster_;
   std::vector<std::uint64_t> members_;
   std::uint64_t round_ = 0;  // Finished rounds; their pending steps are ignored.
+  // Each request owns a share until it has its result, or its process has crashed.
+  std::shared_ptr<int> open_requests_ = std::make_shared<int>();
 };
 
 // Replaces a member as an operator would: adds a learner on a new machine, then promotes it and removes the
