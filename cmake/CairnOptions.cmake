@@ -40,6 +40,8 @@ option(CAIRN_WERROR "Treat warnings as errors" ${werror})
 add_library(cairn_flags INTERFACE)
 target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-omit-frame-pointer)
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR})
+# Shared libraries can then link the installed client. It holds for all targets, because they share precompiled headers.
+target_compile_options(cairn_flags INTERFACE -fPIC -fno-semantic-interposition)
 # Debian 12's Abseil includes <ciso646>, which has a #warning.
 target_compile_options(cairn_flags INTERFACE -Wno-cpp)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -3,6 +3,7 @@
 
 set(CAIRN_TESTS OFF)
 set(CAIRN_UNITY_SOURCES 24)
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)  # For a shared library that links the client.
 
 include(CairnClientDependencies)
 find_package(nlohmann_json CONFIG QUIET)
