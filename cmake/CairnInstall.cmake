@@ -20,7 +20,8 @@ install(DIRECTORY kv/client DESTINATION ${headers}/kv COMPONENT client FILES_MAT
         PATTERN keep_alive_schedule.h EXCLUDE PATTERN login.h EXCLUDE PATTERN queue_keys.h EXCLUDE
         PATTERN queue_place.h EXCLUDE PATTERN resuming_stream.h EXCLUDE PATTERN rotation.h EXCLUDE
         PATTERN silence_monitor.h EXCLUDE PATTERN tls_identity.h EXCLUDE PATTERN waiting.h EXCLUDE
-        PATTERN watch_cursor.h EXCLUDE PATTERN write_session.h EXCLUDE)
+        PATTERN key_turns.h EXCLUDE PATTERN watch_cursor.h EXCLUDE PATTERN watch_loop.h EXCLUDE PATTERN watch_set.h EXCLUDE
+        PATTERN write_session.h EXCLUDE)
 install(DIRECTORY kv/client/recipes/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT client)
 install(FILES raft/base/assert.h raft/base/rng.h raft/base/status.h DESTINATION ${headers}/raft/base COMPONENT client)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/etcd DESTINATION ${headers} COMPONENT client FILES_MATCHING PATTERN "*.h")

@@ -2,9 +2,11 @@
 cairn_library(cairn_checked_channel SOURCES checked_channel.cc DEPS gRPC::grpc++ PCH none)
 
 cairn_library(cairn_client
-  SOURCES auth.cc call.cc cluster.cc election.cc election_view.cc endpoint.cc endpoints.cc failure.cc health_memory.cc keep_alive.cc
-          connect_diagnosis.cc hosts_file.cc keep_alive_schedule.cc kv.cc lease.cc lock.cc login.cc maintenance.cc pipeline.cc queue_keys.cc queue_place.cc
-          retry.cc rotation.cc server_error.cc session.cc silence_monitor.cc snapshot.cc tls.cc wait.cc watch.cc watch_cursor.cc write_session.cc
+  SOURCES auth.cc cache.cc call.cc client.cc cluster.cc connect_diagnosis.cc election.cc election_view.cc endpoint.cc endpoints.cc
+          failure.cc guarded_write.cc health_memory.cc hosts_file.cc keep_alive.cc keep_alive_schedule.cc key_turns.cc kv.cc lease.cc
+          lock.cc login.cc maintenance.cc pipeline.cc queue_keys.cc queue_place.cc retry.cc rotation.cc server_error.cc session.cc
+          silence_monitor.cc snapshot.cc subscription.cc tls.cc transaction.cc wait.cc watch.cc watch_cursor.cc watch_loop.cc
+          watch_set.cc write_session.cc
   DEPS cairn_base cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session cairn_tls_dial cairn_checked_channel absl::strings
   PCH grpc)
 

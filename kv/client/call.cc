@@ -202,7 +202,14 @@ milliseconds LeftUntil(SteadyTime end) {
 
 }  // namespace
 
+CallOptions Bounded(CallOptions options) {
+  for (milliseconds* const timeout : {&options.timeout, &options.dial_timeout, &options.attempt_timeout})
+    *timeout = Bounded(*timeout);
+  return options;
+}
+
 CallOptions ForRequestOf(std::size_t bytes, CallOptions options) {
+  options = Bounded(options);
   constexpr std::size_t kBytesPerMillisecond = 200;  // Three crossings of a line of 5 Mbit/s.
   const milliseconds most = std::max(options.timeout / 2 - options.attempt_timeout, milliseconds(0));
   options.attempt_timeout += std::min(milliseconds(bytes / kBytesPerMillisecond), most);
@@ -230,17 +237,15 @@ Caller::~Caller() = default;
 
 absl::Status Caller::Run(Plan plan, const CallOptions& options, Invoke invoke) {
   if (plan.kind != CallKind::kInSession && plan.kind != CallKind::kInSessionOrRepeatable)
-    return RunAttempts(plan, options, invoke);
+    return RunAttempts(plan, Bounded(options), invoke);
   plan.kind = plan.kind == CallKind::kInSession ? CallKind::kWrite : CallKind::kRepeatable;
-  return RunInSession(plan, options, invoke);
+  return RunInSession(plan, Bounded(options), invoke);
 }
 
 absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
                                                  std::optional<std::size_t> only) {
   v1::OpenSessionRequest request;
-  // A client that idles longer opens a new session. The TTL also covers the call's timeout, since an expiry
-  // between attempts leaves the outcome unknown.
-  request.set_ttl(std::chrono::ceil<std::chrono::seconds>(std::max(kMinSessionTtl, options.timeout)).count());
+  request.set_ttl(SessionTtlFor(options.timeout).count());
   // kRead reports a failure as not applied, which is true of the write that has not been sent yet.
   const absl::StatusOr<v1::OpenSessionResponse> opened =
       Call(CallKind::kRead, options, only, request, &v1::Session::Stub::Open);
@@ -258,6 +263,7 @@ absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke 
     if (options.timeout_includes_session) plan.spent = options.timeout - LeftUntil(end);
     if (*numbers == nullptr) return RunAttempts(plan, options, invoke);
     const std::uint64_t number = (*numbers)->Take();
+    const SteadyTime sent = std::chrono::steady_clock::now();
     Plan in_session = plan;
     in_session.kind = CallKind::kInSession;
     absl::Status status =
@@ -266,6 +272,7 @@ absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke 
           return invoke(endpoint, context);
         });
     (*numbers)->GiveBack(number);
+    if (status.ok()) (*numbers)->Renewed(sent);
     if (!IsSessionLost(status)) return status;
     session_->Forget(*numbers);
     left.timeout = LeftUntil(end);

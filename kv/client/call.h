@@ -22,6 +22,7 @@ class CallToken;
 class SilenceMonitor;
 class WriteSession;
 
+// In these and all other options of the client, a timeout of milliseconds::max() means none.
 struct CallOptions {
   // Covers the whole call, including retries.
   std::chrono::milliseconds timeout{5000};
@@ -35,6 +36,8 @@ struct CallOptions {
   // Opening a session takes a commit of its own. If false, the write that needs one gets `timeout` anew.
   bool timeout_includes_session = true;
 };
+
+CallOptions Bounded(CallOptions options);
 
 // Extends the attempt timeout by the time that a thin link needs to replicate a request of this size. A
 // second copy would only queue behind the first. Half of the call's timeout remains for another endpoint.
@@ -106,7 +109,6 @@ class Caller {
     });
   }
 
-  static constexpr std::chrono::milliseconds kMinSessionTtl{30'000};
   // Opens a session for a caller that numbers its own requests. Unimplemented if the server has no sessions.
   absl::StatusOr<std::int64_t> OpenSession(const CallOptions& options, std::optional<std::size_t> only = {});
 

@@ -18,21 +18,21 @@
 
 namespace cairn::kv::client {
 
+class KeyTurns;
+class WatchLoop;
+
 // A client of one cluster: its endpoints and services.
 //
 // Connects on first use. Every call has a deadline and fails over between endpoints (call.h). Errors carry
-// the endpoint and a hint (failure.h). Thread-safe. It must outlive its watchers and keepalives.
+// the endpoint and a hint (failure.h). Thread-safe. It must outlive all that is made from it.
 class Client {
  public:
   // `first` is the endpoint to try first, for spreading load. REQUIRES: endpoints is not empty.
-  explicit Client(std::vector<Endpoint> endpoints, const ChannelOptions& options = {}, std::size_t first = 0)
-      : endpoints_(std::move(endpoints), options, first),
-        caller_(endpoints_),
-        kv_(caller_),
-        lease_(caller_),
-        maintenance_(caller_),
-        cluster_(caller_),
-        auth_(caller_) {}
+  explicit Client(std::vector<Endpoint> endpoints, const ChannelOptions& options = {}, std::size_t first = 0);
+  ~Client();
+
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
 
   // Reads one key, linearizably. There is no value if the key does not exist.
   absl::StatusOr<std::optional<std::string>> Get(std::string key, const CallOptions& options = {}) {
@@ -59,6 +59,12 @@ class Client {
   Endpoints& endpoints() { return endpoints_; }
   Caller& caller() { return caller_; }
 
+  // For the library's own classes.
+  WatchLoop& watch_loop() { return *watch_loop_; }
+  KeyTurns& lock_turns() { return *lock_turns_; }
+  KeyTurns& write_turns() { return *write_turns_; }
+
+  // Every change after its return is delivered.
   std::unique_ptr<Watcher> Watch(WatchOptions options) {
     return std::make_unique<Watcher>(endpoints_, std::move(options));
   }
@@ -74,6 +80,9 @@ class Client {
   Maintenance maintenance_;
   Cluster cluster_;
   Auth auth_;
+  const std::unique_ptr<KeyTurns> lock_turns_;
+  const std::unique_ptr<KeyTurns> write_turns_;
+  const std::unique_ptr<WatchLoop> watch_loop_;
 };
 
 }  // namespace cairn::kv::client

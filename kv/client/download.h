@@ -10,6 +10,8 @@
 #include <chrono>
 #include <memory>
 
+#include "kv/client/retry.h"
+
 namespace cairn::kv::client {
 
 // Receives a streamed response on the calling thread. `silence` is the timeout of each step; the total time
@@ -26,7 +28,7 @@ class Download {
   // `context` must outlive it. The first part must also come before `first_part_by`.
   Download(grpc::ClientContext& context, std::chrono::milliseconds silence,
            std::chrono::system_clock::time_point first_part_by = std::chrono::system_clock::time_point::max())
-      : context_(context), silence_(silence), deadline_(first_part_by) {}
+      : context_(context), silence_(Bounded(silence)), deadline_(first_part_by) {}
   ~Download() {
     queue_.Shutdown();
     void* tag = nullptr;

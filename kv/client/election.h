@@ -17,7 +17,7 @@ class QueuePlace;
 // Leadership can be lost before this process notices, so writes need fencing, as with Lock (lock.h).
 //
 // Not thread-safe, but another thread can end a wait with WaitOptions::cancel. The session must outlive it.
-// Objects with the same session and name are the same candidate. The destructor does not resign.
+// Objects that share a session and a name campaign one after the other. The destructor does not resign.
 class Election {
  public:
   Election(Session& session, std::string_view name);
@@ -31,6 +31,9 @@ class Election {
   // reports whether the value may have been written.
   absl::Status Proclaim(const std::string& value, const CallOptions& options = {});
 
+  // Signalled when the present leadership ends, as with Lock::lost().
+  std::stop_token lost();
+
   // Gives up leadership; OK if not the leader. After an error, the session resigns in the background.
   absl::Status Resign(const CallOptions& options = {});
 
@@ -42,8 +45,6 @@ class Election {
   pb::Compare StillLeads() const;
 
  private:
-  absl::Status Replace(const std::string& value, const CallOptions& options);
-
   const std::unique_ptr<QueuePlace> place_;
   bool leads_ = false;  // Set by Campaign(); cleared by Resign() or a rejected Proclaim().
 };

@@ -24,6 +24,9 @@ class ElectionView {
   // while disconnected. Returns the error of `on_leader` or of a call, or Cancelled or DeadlineExceeded
   // according to `options`.
   absl::Status Observe(OnLeader on_leader, const WaitOptions& options = {}) const;
+  // The same, but also reports each time without a leader, with the header of the read that found none.
+  using OnVacancy = absl::FunctionRef<absl::Status(const pb::ResponseHeader& header)>;
+  absl::Status Observe(OnLeader on_leader, OnVacancy on_vacancy, const WaitOptions& options) const;
 
  private:
   // Waits for the first candidate. After an empty result the caller must read again.

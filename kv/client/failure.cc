@@ -1,6 +1,7 @@
 #include "kv/client/failure.h"
 
 #include <absl/strings/cord.h>
+#include <absl/strings/escaping.h>
 
 #include <charconv>
 #include <optional>
@@ -12,6 +13,8 @@ constexpr char kEndpoint[] = "cairn.client/endpoint";
 constexpr char kAdvice[] = "cairn.client/advice";
 constexpr char kUnknownOutcome[] = "cairn.client/unknown-outcome";
 constexpr char kCompactRevision[] = "cairn.client/compact-revision";
+constexpr char kOtherStore[] = "cairn.client/other-store";
+constexpr char kHeldByAnother[] = "cairn.client/held-by-another";
 
 std::string Payload(const absl::Status& status, const char* url) {
   const absl::optional<absl::Cord> payload = status.GetPayload(url);
@@ -59,5 +62,26 @@ std::int64_t CompactRevisionOf(const absl::Status& status) {
   std::from_chars(text.data(), text.data() + text.size(), revision);
   return revision;
 }
+
+absl::Status OtherStore(const std::string& message, const std::string& endpoint) {
+  absl::Status status = ToStatus({.code = absl::StatusCode::kDataLoss,
+                                  .message = message,
+                                  .endpoint = endpoint,
+                                  .advice = "read the keys again, and watch from the revision of that read"});
+  status.SetPayload(kOtherStore, absl::Cord("1"));
+  return status;
+}
+
+bool NeedsNewList(const absl::Status& status) {
+  return CompactRevisionOf(status) > 0 || status.GetPayload(kOtherStore).has_value();
+}
+
+absl::Status HeldByAnother(const std::string& key) {
+  absl::Status status = absl::DeadlineExceededError("timed out waiting for " + absl::Utf8SafeCEscape(key));
+  status.SetPayload(kHeldByAnother, absl::Cord("1"));
+  return status;
+}
+
+bool IsHeldByAnother(const absl::Status& status) { return status.GetPayload(kHeldByAnother).has_value(); }
 
 }  // namespace cairn::kv::client

@@ -37,4 +37,14 @@ Outcome OutcomeOf(const absl::Status& status);
 absl::Status Compacted(std::int64_t compact_revision, const std::string& endpoint);
 std::int64_t CompactRevisionOf(const absl::Status& status);
 
+// The error of a watch that has met another cluster, or a store that has gone back. Its code is DataLoss.
+absl::Status OtherStore(const std::string& message, const std::string& endpoint);
+// Whether a watch has ended with that error or a compaction, so that the caller must read the keys again.
+bool NeedsNewList(const absl::Status& status);
+
+// The error of a wait for a lock or an election that has timed out behind `key`. Its code is
+// DeadlineExceeded.
+absl::Status HeldByAnother(const std::string& key);
+bool IsHeldByAnother(const absl::Status& status);
+
 }  // namespace cairn::kv::client

@@ -47,6 +47,8 @@ void KeepAliveSchedule::OnStreamEnd() {
   asked_at_.reset();
 }
 
-void KeepAliveSchedule::SetInterval(milliseconds life) { interval_ = std::max(life / 3, kMinInterval); }
+void KeepAliveSchedule::SetInterval(milliseconds life) {
+  interval_ = std::max(Bounded(life) / 3, kMinInterval);
+}
 
 }  // namespace cairn::kv::client

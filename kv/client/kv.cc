@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "kv/client/download.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -70,6 +71,51 @@ absl::Status Kv::Stream(const pb::RangeRequest& request, const CallOptions& opti
   return taken.ok() ? status : taken;
 }
 
+absl::StatusOr<pb::ResponseHeader> Kv::ReadPages(const std::string& key, const std::string& range_end,
+                                                 const CallOptions& options, TakePage take) {
+  constexpr std::int64_t kPageBytes = 4 << 20;
+  constexpr std::int64_t kMaxPageKeys = 20'000;
+  std::int64_t limit = 1024;
+  pb::RangeRequest request;
+  request.set_key(key);
+  request.set_range_end(range_end);
+  pb::ResponseHeader header;
+  while (true) {
+    request.set_limit(limit);
+    request.set_revision(header.revision());
+    absl::StatusOr<pb::RangeResponse> page = Get(request, options);
+    if (HalveIfTooLarge(page.status(), limit)) continue;
+    CAIRN_RETURN_IF_ERROR(page.status());
+    if (header.revision() == 0) header = page->header();
+    const bool is_last = !page->more() || page->kvs().empty();
+    if (!is_last) {
+      request.set_key(page->kvs().rbegin()->key() + '\0');
+      const auto bytes = static_cast<std::int64_t>(page->ByteSizeLong());
+      limit = std::clamp<std::int64_t>(kPageBytes * page->kvs_size() / bytes, 1, kMaxPageKeys);
+    }
+    CAIRN_RETURN_IF_ERROR(take(*page));
+    if (is_last) return header;
+  }
+}
+
+absl::StatusOr<pb::RangeResponse> Kv::List(const std::string& key, const std::string& range_end,
+                                           const CallOptions& options) {
+  const SteadyTime deadline = std::chrono::steady_clock::now() + Bounded(options.timeout);
+  while (true) {
+    pb::RangeResponse all;
+    const absl::StatusOr<pb::ResponseHeader> header =
+        ReadPages(key, range_end, options, [&](pb::RangeResponse& page) {
+          for (mvccpb::KeyValue& kv : *page.mutable_kvs()) all.add_kvs()->Swap(&kv);
+          return absl::OkStatus();
+        });
+    if (absl::IsOutOfRange(header.status()) && std::chrono::steady_clock::now() < deadline) continue;
+    CAIRN_RETURN_IF_ERROR(header.status());
+    *all.mutable_header() = *header;
+    all.set_count(all.kvs_size());
+    return all;
+  }
+}
+
 absl::StatusOr<pb::PutResponse> Kv::Put(const pb::PutRequest& request, const CallOptions& options) {
   return caller_.Call(CallKind::kInSession, options, std::nullopt, request, &pb::KV::Stub::Put);
 }
@@ -99,6 +145,13 @@ std::string PrefixEnd(std::string_view prefix) {
   if (end.empty()) return std::string(1, '\0');
   end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
   return end;
+}
+
+pb::RangeRequest RevisionRequest(const std::string& key) {
+  pb::RangeRequest request;
+  request.set_key(key.empty() ? std::string(1, '\0') : key);  // A watch takes an empty key as that one.
+  request.set_count_only(true);
+  return request;
 }
 
 bool IsReadOnly(const pb::TxnRequest& request) {

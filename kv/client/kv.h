@@ -31,6 +31,15 @@ class Kv {
   // chunk. Fails over only before the first; a later break returns kAborted and leaves the result incomplete.
   absl::Status Stream(const pb::RangeRequest& request, const CallOptions& options, TakePiece take);
 
+  // Reads all keys of a range in pages, at one revision, and returns the header of that revision. `take` may
+  // move the keys out of a page. OutOfRange: the revision was compacted meanwhile.
+  using TakePage = absl::FunctionRef<absl::Status(pb::RangeResponse& page)>;
+  absl::StatusOr<pb::ResponseHeader> ReadPages(const std::string& key, const std::string& range_end,
+                                               const CallOptions& options, TakePage take);
+  // Returns all those keys in one message. It starts again if it meets a compaction.
+  absl::StatusOr<pb::RangeResponse> List(const std::string& key, const std::string& range_end,
+                                         const CallOptions& options = {});
+
   // Reads from one endpoint, without failover.
   absl::StatusOr<pb::RangeResponse> GetAt(std::size_t endpoint, const pb::RangeRequest& request,
                                           const CallOptions& options = {});
@@ -42,6 +51,9 @@ class Kv {
 // The range end for all keys with `prefix`: the prefix with its last byte below 0xff incremented. If there is
 // none, one zero byte, which means unbounded.
 std::string PrefixEnd(std::string_view prefix);
+
+// The cheapest linearizable read for a user who may read `key`. Its header has the current revision.
+pb::RangeRequest RevisionRequest(const std::string& key);
 
 // Whether nothing in the transaction can write, in either branch, nested ones included.
 bool IsReadOnly(const pb::TxnRequest& request);

@@ -1,5 +1,6 @@
 #include "kv/client/lock.h"
 
+#include "kv/client/failure.h"
 #include "kv/client/queue_place.h"
 #include "raft/base/status.h"
 
@@ -12,21 +13,17 @@ const std::string& Lock::key() const { return place_->key(); }
 std::int64_t Lock::token() const { return place_->created(); }
 pb::Compare Lock::StillHeld() const { return place_->StillThere(); }
 
+std::stop_token Lock::lost() { return place_->lost(); }
+
 absl::Status Lock::Acquire(const WaitOptions& options) {
-  const Wait wait(options, &place_->session());
-  CAIRN_RETURN_IF_ERROR(wait.WhyToStop());
-  CAIRN_ASSIGN_OR_RETURN(const QueuePlace::Joined joined, place_->Join("", wait.call()));
-  absl::StatusOr<std::int64_t> front = joined.revision;
-  if (!joined.at_front) front = place_->WaitForFront(wait);
-  // A lagging member's response may be older than the end of the lease.
-  absl::Status status = front.ok() ? place_->session().status() : front.status();
-  if (!status.ok()) {
-    // An abandoned key would block other waiters. The session repeats a deletion that fails.
-    place_->Leave(options.call).IgnoreError();
-    return status;
-  }
-  acquired_at_ = *front;
+  CAIRN_ASSIGN_OR_RETURN(acquired_at_, place_->Acquire("", options));
   return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Lock::TryAcquire(const CallOptions& options) {
+  const absl::Status status = Acquire({.timeout = std::chrono::milliseconds(0), .call = options});
+  if (!status.ok() && !IsHeldByAnother(status)) return status;
+  return status.ok();
 }
 
 absl::Status Lock::Release(const CallOptions& options) { return place_->Leave(options); }

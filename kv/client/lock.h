@@ -11,7 +11,7 @@ namespace cairn::kv::client {
 
 class QueuePlace;
 
-// A distributed lock, granted to one session at a time in request order. Compatible with etcdctl and the
+// A distributed lock, granted to one Lock object at a time in request order. Compatible with etcdctl and the
 // server's Lock service.
 //
 // The lease can expire while this process is paused, and another session can then acquire the lock. So add
@@ -19,7 +19,8 @@ class QueuePlace;
 // (docs/applications/locks.md).
 //
 // Not thread-safe, but another thread can end a wait with WaitOptions::cancel. The session must outlive it.
-// Objects with the same session and name are the same lock. The destructor does not release it.
+// Objects that share a session exclude each other like any others. The destructor does not release the lock,
+// but the session's next object of that name takes it over.
 class Lock {
  public:
   Lock(Session& session, std::string_view name);
@@ -27,10 +28,18 @@ class Lock {
 
   // Blocks until the lock is held. On an error it leaves the queue, in the background if a request got no
   // response:
-  //   Cancelled, DeadlineExceeded: according to `options`.
+  //   Cancelled, DeadlineExceeded: according to `options`. IsHeldByAnother() tells a wait from a slow call.
   //   Aborted: the key was deleted, or the lease ended.
   //   anything else: Session::status(), or the error of a call.
   absl::Status Acquire(const WaitOptions& options = {});
+
+  // Returns false instead of waiting for another holder.
+  absl::StatusOr<bool> TryAcquire(const CallOptions& options = {});
+
+  // Signalled when the present hold ends: the key is deleted, the session is lost, or the lock is released or
+  // destroyed. It is signalled already if the lock is not held. The first call starts a Subscription, on
+  // whose thread the token's callbacks may run.
+  std::stop_token lost();
 
   // OK even if the lock is no longer held. After an error, the session releases it in the background.
   absl::Status Release(const CallOptions& options = {});

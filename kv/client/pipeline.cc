@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/client/resuming_stream.h"
+#include "kv/client/write_session.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::client {
@@ -18,7 +19,7 @@ constexpr std::size_t kMessageCommands = 4096;
 // Behind commands in flight, fewer than this wait for the next response.
 constexpr std::size_t kBatch = 128;
 // A session outlives its last request by three quarters of its TTL.
-constexpr std::chrono::milliseconds kRenewalInterval = Caller::kMinSessionTtl / 3;
+constexpr std::chrono::milliseconds kRenewalInterval = kMinSessionTtl / 3;
 constexpr std::chrono::milliseconds kRenewalRetryPause{1000};
 
 }  // namespace
@@ -100,7 +101,7 @@ absl::Status Pipeline::AwaitAnswers(std::unique_lock<std::mutex>& lock, bool (*i
       lock.lock();
     } else if (ended_ || !caller_waits_) {
       return ended_.value_or(absl::OkStatus());
-    } else if (!progress_.wait_for(lock, options_.patience,
+    } else if (!progress_.wait_for(lock, Bounded(options_.patience),
                                    [this] { return ended_ || !responses_.empty(); })) {
       ended_ = ToStatus({.code = absl::StatusCode::kUnavailable,
                          .message = std::string(MessageOf(trouble_)),
@@ -135,7 +136,8 @@ absl::Status Pipeline::Step(std::unique_lock<std::mutex>& lock) {
   if (*event == StreamEvent::kOpened) {
     // In a message of its own, since a large one could take longer than the silence to arrive.
     v1::PipelineRequest request = NextRequest();
-    request.set_heartbeat_ms(static_cast<std::uint32_t>(options_.silence.count() / 4 + 1));
+    request.set_heartbeat_ms(
+        static_cast<std::uint32_t>(std::min<std::int64_t>(options_.silence.count() / 4 + 1, UINT32_MAX)));
     stream_->Write(request);
   }
   return absl::OkStatus();

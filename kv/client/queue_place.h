@@ -3,10 +3,13 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
+#include "kv/client/key_turns.h"
 #include "kv/client/session.h"
 #include "kv/client/wait.h"
 
@@ -18,26 +21,23 @@ namespace cairn::kv::client {
 // revision is the front. A waiter leaves when its key is deleted or its lease ends. The layout is etcd's, so
 // etcdctl and the server's Lock and Election services can share the queue.
 //
-// Objects with the same session and name are the same entry. Not thread-safe. The session must outlive it.
+// Objects with the same session and name would share a key, so they take turns before they join. Not
+// thread-safe. The session must outlive it.
 class QueuePlace {
  public:
   QueuePlace(Session& session, std::string_view name);
+  ~QueuePlace();
 
   QueuePlace(const QueuePlace&) = delete;
   QueuePlace& operator=(const QueuePlace&) = delete;
 
-  struct Joined {
-    std::int64_t revision = 0;               // The store revision of this result.
-    bool at_front = false;                   // There was no earlier waiter.
-    std::optional<mvccpb::KeyValue> before;  // The key, if the session had it already.
-  };
-  // Creates the entry, or finds the session's existing one. An entry that a failed call may have created is
-  // deleted in the background.
-  absl::StatusOr<Joined> Join(const std::string& value, const CallOptions& options);
-
-  // Waits until all earlier waiters have left, and returns the revision at which that was seen. Aborted: the
-  // key was deleted or the lease ended. REQUIRES: taken().
-  absl::StatusOr<std::int64_t> WaitForFront(const Wait& wait);
+  // Joins the queue with `value`, and waits until all earlier waiters have left. Returns a revision at which
+  // that was seen. After an error, which is as in Lock::Acquire(), it has left.
+  absl::StatusOr<std::int64_t> Acquire(const std::string& value, const WaitOptions& options);
+  // Returns false if the entry is gone. REQUIRES: taken().
+  absl::StatusOr<bool> SetValue(const std::string& value, const CallOptions& options);
+  // See Lock::lost().
+  std::stop_token lost();
 
   // Deletes the entry. OK if it does not exist. After an error the session repeats the deletion.
   absl::Status Leave(const CallOptions& options);
@@ -52,6 +52,23 @@ class QueuePlace {
   Session& session() const { return session_; }
 
  private:
+  struct Joined {
+    std::int64_t revision = 0;               // The store revision of this result.
+    bool at_front = false;                   // There was no earlier waiter.
+    std::optional<mvccpb::KeyValue> before;  // The key, if the session had it already.
+    mvccpb::KeyValue front = {};
+  };
+  class LossMonitor;
+
+  absl::StatusOr<std::int64_t> ReachFront(const std::string& value, const WaitOptions& options);
+  void EndHold();
+  // Creates the entry, or finds the session's existing one. An entry that a failed call may have created is
+  // deleted in the background.
+  absl::StatusOr<Joined> Join(const std::string& value, const CallOptions& options);
+  // Returns the revision at which no earlier waiter was left. Aborted: the key was deleted or the lease
+  // ended. REQUIRES: taken().
+  absl::StatusOr<std::int64_t> WaitForFront(const Wait& wait,
+                                            absl::FunctionRef<void(const mvccpb::KeyValue&)> behind);
   absl::StatusOr<Joined> CreateOrFind(const std::string& value, const CallOptions& options);
   absl::Status WaitForDeletion(const std::string& key, std::int64_t from, const Wait& wait);
 
@@ -59,6 +76,9 @@ class QueuePlace {
   const std::string queue_;  // The key prefix: name and separator.
   const std::string key_;
   std::int64_t created_ = 0;
+  std::int64_t front_at_ = 0;  // The result of Acquire(), or 0 if it does not hold the front.
+  std::optional<KeyTurns::Turn> turn_;
+  std::unique_ptr<LossMonitor> monitor_;  // From the first lost() of a hold on.
 };
 
 // The prefix of the keys of a queue.

@@ -62,7 +62,7 @@ class ResumingStream {
   // login, which is not interrupted, and for accepting the stream. Fails only if the login does for good.
   absl::StatusOr<StreamEvent> Poll(SteadyTime deadline, std::chrono::milliseconds silence) {
     if (stream_ == nullptr && Now() >= rotation_.open_at()) {
-      if (const grpc::Status login = Open(silence); !login.ok()) {
+      if (const grpc::Status login = Open(Bounded(silence)); !login.ok()) {
         FailOver(login);
         if (IsFinalLoginFailure(login)) return failure_;
         return StreamEvent::kBroken;
@@ -93,7 +93,7 @@ class ResumingStream {
   void Write(const Request& request) { stream_->Write(request); }  // REQUIRES: is_writable().
   // The member counts as silent unless it sends some message within `silence`.
   void Await(std::chrono::milliseconds silence) {
-    if (state_ == State::kOpen) respond_by_ = std::min(respond_by_, Now() + silence);
+    if (state_ == State::kOpen) respond_by_ = std::min(respond_by_, Now() + Bounded(silence));
   }
   Response& response() { return response_; }
 
@@ -119,6 +119,7 @@ class ResumingStream {
 
   [[nodiscard]] CallToken& token() { return token_; }
   [[nodiscard]] const std::string& endpoint() const { return endpoints_.name(rotation_.endpoint()); }
+  [[nodiscard]] std::size_t endpoint_index() const { return rotation_.endpoint(); }
   // Why the last stream ended, or could not be opened, with its endpoint.
   [[nodiscard]] const absl::Status& failure() const { return failure_; }
   [[nodiscard]] std::int64_t failovers() const { return failovers_; }

@@ -1,6 +1,9 @@
 #include "kv/client/retry.h"
 
 #include <algorithm>
+#include <string>
+
+#include "raft/base/status.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -104,9 +107,24 @@ bool IsEndpointFailure(const Attempt& attempt) {
          attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
 }
 
+bool IsTransient(const absl::Status& status) {
+  Attempt attempt;
+  attempt.sent = true;
+  attempt.status = {static_cast<grpc::StatusCode>(status.code()), std::string(MessageOf(status))};
+  const Verdict verdict = Judge(CallKind::kRead, attempt);
+  return verdict == Verdict::kTryElsewhere || verdict == Verdict::kTryOthers || IsSessionLost(status);
+}
+
+bool HalveIfTooLarge(const absl::Status& status, std::int64_t& count) {
+  // etcd can report overload with the same code.
+  if (!absl::IsResourceExhausted(status) || IsTransient(status) || count <= 1) return false;
+  count /= 2;
+  return true;
+}
+
 std::chrono::milliseconds Backoff::Next() {
-  const std::chrono::milliseconds base = next_;
-  next_ = std::min(options_.last, next_ * 2);
+  const std::chrono::milliseconds base = Bounded(next_);
+  next_ = std::min(options_.last, base * 2);
   const auto quarter = static_cast<std::uint64_t>(base.count() / 4);
   return base - std::chrono::milliseconds(quarter) + std::chrono::milliseconds(rng_.Below(2 * quarter + 1));
 }

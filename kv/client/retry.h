@@ -2,7 +2,9 @@
 
 #include <grpcpp/support/status.h>
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 
 #include "kv/client/failure.h"
 #include "kv/client/server_error.h"
@@ -11,6 +13,11 @@
 namespace cairn::kv::client {
 
 using SteadyTime = std::chrono::steady_clock::time_point;
+
+// Shortens a timeout such as milliseconds::max() to ten years, so that adding it to a time cannot overflow.
+constexpr std::chrono::milliseconds Bounded(std::chrono::milliseconds timeout) {
+  return std::min<std::chrono::milliseconds>(timeout, std::chrono::years(10));
+}
 
 // A call's effect, which determines whether it may be retried.
 enum class CallKind {
@@ -58,6 +65,12 @@ bool IsWorthResuming(const grpc::Status& status);
 
 // Whether the member or its connection caused the failure, rather than the request.
 bool IsEndpointFailure(const Attempt& attempt);
+
+// Whether a call that is safe to repeat may succeed later: after an outage, a timeout or overload.
+bool IsTransient(const absl::Status& status);
+
+// If a read of `count` items was rejected as too large and can be smaller, halves `count` and returns true.
+bool HalveIfTooLarge(const absl::Status& status, std::int64_t& count);
 
 // Exponential backoff between rounds over all endpoints, from `first` to `last`. Jitter of ±25% keeps clients
 // from retrying in step after an outage.

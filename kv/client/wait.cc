@@ -14,7 +14,7 @@ constexpr milliseconds kMaxWait = std::chrono::hours(1);
 
 std::optional<SteadyTime> DeadlineAfter(std::optional<milliseconds> time) {
   if (!time.has_value()) return std::nullopt;
-  return std::chrono::steady_clock::now() + *time;
+  return std::chrono::steady_clock::now() + Bounded(*time);
 }
 
 }  // namespace
@@ -56,7 +56,7 @@ absl::Status WatchUntilDone(Client& client, WatchOptions options, const Wait& wa
     if (absl::Status why = wait.WhyToStop(); !why.ok()) return why;
     const absl::StatusOr<pb::WatchResponse> response = watcher->Next(wait.Left());
     if (absl::IsDeadlineExceeded(response.status())) continue;  // WhyToStop() checks the deadline.
-    if (CompactRevisionOf(response.status()) > 0) return absl::OkStatus();
+    if (NeedsNewList(response.status())) return absl::OkStatus();
     if (!response.ok()) {
       // The wait has the better reason if it stopped the watch or left it no time to open.
       absl::Status why = wait.WhyToStop();

@@ -4,6 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <stop_token>
 
@@ -15,10 +16,12 @@ namespace cairn::kv::client {
 struct WaitOptions {
   // Lets another thread end the wait.
   std::stop_token cancel = {};
-  // Unset: no limit.
+  // Unset: no limit. With zero, a lock or a campaign only tries.
   std::optional<std::chrono::milliseconds> timeout = {};
   // For each RPC during the wait.
   CallOptions call = {};
+  // Gets the key that a lock or a campaign waits for, when the wait begins and when it finds another one.
+  std::function<void(const mvccpb::KeyValue& holder)> on_wait = {};
 };
 
 // The deadline and cancellation state of a running wait. Thread-safe.
@@ -49,8 +52,9 @@ enum class WatchNext { kGoOn, kDone };
 using OnWatchEvent = absl::FunctionRef<absl::StatusOr<WatchNext>(const pb::ResponseHeader& header,
                                                                  const mvccpb::Event& event)>;
 
-// Passes events to `on_event` until it returns kDone. Also returns OK if the history was compacted; the
-// caller must then reread the current state. Errors come from the watch, `on_event` or WhyToStop().
+// Passes events to `on_event` until it returns kDone. Also returns OK if the history was compacted or
+// the store is another one; the caller must then reread the current state. Errors come from the watch,
+// `on_event` or WhyToStop().
 absl::Status WatchUntilDone(Client& client, WatchOptions options, const Wait& wait, OnWatchEvent on_event);
 
 }  // namespace cairn::kv::client

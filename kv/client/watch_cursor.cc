@@ -1,15 +1,38 @@
 #include "kv/client/watch_cursor.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
 namespace cairn::kv::client {
 
-void WatchCursor::OnCreated(std::int64_t store_revision) {
+void WatchCursor::Observe(const pb::ResponseHeader& header) {
+  seen_ = std::max(seen_, header.revision());
+  if (header.cluster_id() != 0) cluster_id_ = header.cluster_id();
+}
+
+// A cluster that is founded again with the same settings has the same IDs, but new data directories.
+bool WatchCursor::IsOtherCluster(const pb::ResponseHeader& header, const Origin& origin) const {
+  if (cluster_id_ != 0 && header.cluster_id() != 0 && header.cluster_id() != cluster_id_) return true;
+  if (origin_ == nullptr || origin == nullptr) return false;
+  return std::ranges::any_of(origin->incarnations(), [this](const auto& member) {
+    const auto known = origin_->incarnations().find(member.first);
+    return known != origin_->incarnations().end() && known->second != member.second;
+  });
+}
+
+void WatchCursor::OnCreated(const pb::ResponseHeader& header, Origin origin) {
+  Observe(header);
+  if (origin != nullptr) origin_ = std::move(origin);
   if (resume_ > 0) return;
   // "From now on" begins after this revision, and keeps that meaning if the stream breaks before any event.
-  resume_ = store_revision + 1;
-  delivered_ = store_revision;
+  resume_ = header.revision() + 1;
+  delivered_ = header.revision();
 }
 
 absl::StatusOr<std::optional<pb::WatchResponse>> WatchCursor::OnResponse(pb::WatchResponse response) {
+  Observe(response.header());
   if (fragments_.has_value()) {
     // The pieces of one response are contiguous on the stream.
     for (mvccpb::Event& event : *response.mutable_events()) fragments_->add_events()->Swap(&event);
@@ -31,6 +54,7 @@ absl::StatusOr<std::optional<pb::WatchResponse>> WatchCursor::OnResponse(pb::Wat
   // Not the header's revision: while a watch catches up, that is ahead of what the response holds.
   delivered_ = response.events().rbegin()->kv().mod_revision();
   resume_ = std::max(resume_, delivered_ + 1);
+  response.mutable_header()->set_revision(delivered_);
   return response;
 }
 

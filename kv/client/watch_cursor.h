@@ -3,6 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "kv/client/proto.h"
@@ -23,16 +24,27 @@ class WatchCursor {
   // Discards the previous stream's incomplete fragments.
   void OnStreamStart() { fragments_.reset(); }
 
-  // The server confirmed the watch, at `store_revision`.
-  void OnCreated(std::int64_t store_revision);
+  // The members of the cluster that a stream has reached. Null if its server does not say, as with etcd.
+  using Origin = std::shared_ptr<const v1::WatchOrigin>;
+
+  // The watch continues a read or a stream that had this header.
+  void Observe(const pb::ResponseHeader& header);
+  // Whether a confirmation comes from a cluster other than the one that the watch has seen.
+  [[nodiscard]] bool IsOtherCluster(const pb::ResponseHeader& header, const Origin& origin) const;
+  // The highest revision that the cluster has reported. No linearizable read can be below it.
+  [[nodiscard]] std::int64_t seen_revision() const { return seen_; }
+
+  // The server confirmed the watch.
+  void OnCreated(const pb::ResponseHeader& header, Origin origin);
 
   // Handles events or progress. Returns nullopt for an incomplete or duplicate response, and DataLoss if
-  // events are out of order.
+  // events are out of order. The header of a result has the last revision that the watch has delivered.
   absl::StatusOr<std::optional<pb::WatchResponse>> OnResponse(pb::WatchResponse response);
 
   // First revision that was not seen yet: a new stream starts here. 0: from now on.
   std::int64_t resume_revision() const { return resume_; }
   std::int64_t repeated_events() const { return repeated_; }
+  [[nodiscard]] bool has_fragments() const { return fragments_.has_value(); }
 
  private:
   absl::Status DropDelivered(pb::WatchResponse& response);
@@ -40,6 +52,9 @@ class WatchCursor {
   std::int64_t resume_;     // Invariant: 0, or > delivered_.
   std::int64_t delivered_;  // Events up to this revision were delivered or precede the start.
   std::int64_t repeated_ = 0;
+  std::int64_t seen_ = 0;
+  std::uint64_t cluster_id_ = 0;  // 0: unknown. A proxy may leave it out.
+  Origin origin_;
   std::optional<pb::WatchResponse> fragments_;  // The incomplete response so far.
 };
 

@@ -8,6 +8,29 @@
 #include "raft/base/assert.h"
 
 namespace cairn::kv::client {
+namespace {
+
+// The limit keeps a call without a timeout from leaving a session behind for years.
+std::chrono::milliseconds RetryTime(std::chrono::milliseconds timeout) {
+  return std::min<std::chrono::milliseconds>(timeout, std::chrono::minutes(10));
+}
+
+}  // namespace
+
+std::chrono::seconds SessionTtlFor(std::chrono::milliseconds timeout) {
+  return std::max(kMinSessionTtl, std::chrono::ceil<std::chrono::seconds>(2 * RetryTime(timeout)));
+}
+
+void SessionNumbers::Renewed(SteadyTime sent) {
+  const absl::MutexLock lock(&mu_);
+  renewed_ = std::max(renewed_, sent);
+}
+
+// A request renews a session for at least three quarters of its TTL.
+bool SessionNumbers::Outlasts(SteadyTime now, std::chrono::milliseconds timeout) const {
+  const absl::MutexLock lock(&mu_);
+  return now + RetryTime(timeout) <= renewed_ + ttl_ * 3 / 4;
+}
 
 std::uint64_t SessionNumbers::Take() {
   const absl::MutexLock lock(&mu_);
@@ -35,13 +58,14 @@ void SessionNumbers::Stamp(std::uint64_t number, grpc::ClientContext& context) c
 }
 
 absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::milliseconds timeout,
-                                                                  Open open) {
+                                                                  Open open, SteadyTime now) {
   {
     const absl::MutexLock lock(&mu_);
     const auto settled = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !opening_; };
     if (!mu_.AwaitWithTimeout(absl::Condition(&settled), absl::FromChrono(timeout))) {
       return absl::DeadlineExceededError("no session was opened in time");
     }
+    if (numbers_ != nullptr && !numbers_->Outlasts(now, timeout)) numbers_ = nullptr;
     if (numbers_ != nullptr || !offered_) return numbers_;
     opening_ = true;
   }
@@ -49,7 +73,7 @@ absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::m
   const absl::MutexLock lock(&mu_);
   opening_ = false;
   if (id.ok()) {
-    numbers_ = std::make_shared<SessionNumbers>(*id);
+    numbers_ = std::make_shared<SessionNumbers>(*id, SessionTtlFor(timeout), now);
     return numbers_;
   }
   if (absl::IsUnavailable(id.status()) || absl::IsDeadlineExceeded(id.status())) return id.status();

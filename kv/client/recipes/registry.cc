@@ -26,10 +26,15 @@ absl::StatusOr<std::unique_ptr<Registration>> Registry::Register(const std::stri
 }
 
 absl::StatusOr<Instances> Registry::LookupHealthy(const std::string& service, const CallOptions& call) {
-  CAIRN_ASSIGN_OR_RETURN(std::string prefix, ServicePrefix(service));
-  ServiceView view(client_, std::move(prefix), {.call = call});
-  CAIRN_RETURN_IF_ERROR(view.Resync());
-  return *view.instances();
+  CAIRN_ASSIGN_OR_RETURN(const std::string prefix, ServicePrefix(service));
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found, client_.kv().List(prefix, PrefixEnd(prefix), call));
+  Instances instances;
+  for (const mvccpb::KeyValue& kv : found.kvs()) {
+    if (!kv.key().starts_with(prefix)) continue;
+    if (auto instance = DecodeInstance(kv.key().substr(prefix.size()), kv.value()))
+      instances.push_back(*std::move(instance));
+  }
+  return instances;
 }
 
 absl::StatusOr<std::unique_ptr<ServiceView>> Registry::Watch(const std::string& service,
@@ -37,9 +42,8 @@ absl::StatusOr<std::unique_ptr<ServiceView>> Registry::Watch(const std::string& 
   CAIRN_ASSIGN_OR_RETURN(std::string prefix, ServicePrefix(service));
   if (options.resync_interval.count() <= 0)
     return absl::InvalidArgumentError("resync_interval must be positive");
-  auto view = absl::WrapUnique(new ServiceView(client_, std::move(prefix), std::move(options)));
-  CAIRN_RETURN_IF_ERROR(view->Resync());
-  view->Start();
+  auto view = absl::WrapUnique(new ServiceView(std::move(prefix), std::move(options)));
+  CAIRN_RETURN_IF_ERROR(view->Start(client_));
   return view;
 }
 

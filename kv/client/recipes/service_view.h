@@ -5,52 +5,47 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <thread>
+#include <span>
 
-#include "kv/client/client.h"
+#include "kv/client/cache.h"
 #include "kv/client/recipes/instance.h"
 
 namespace cairn::kv::client::recipes {
 
 struct ViewOptions {
-  // Gets the first list inside Watch(), then every changed list on the view's thread. Must not destroy the
-  // view.
+  // Gets the first list inside Watch(), then every changed list as a subscription's callback
+  // (subscription.h). Must not destroy the view.
   std::function<void(const Instances&)> on_change = {};
-  // The list is read again this often, which bounds the staleness that a frozen member causes.
+  // A read confirms the list this often, which bounds the staleness that a frozen member causes.
   std::chrono::milliseconds resync_interval{10'000};
   CallOptions call = {};
 };
 
-// A local copy of a service's instances, which a thread keeps current. Made by Registry::Watch().
+// A local copy of a service's instances, which stays current by itself. Made by Registry::Watch().
 // Thread-safe.
 class ServiceView {
  public:
   // Sorted by ID; never null. It makes no call, so during an outage it returns the last known list.
   std::shared_ptr<const Instances> instances() const;
-  // Not OK while resyncs fail, which means that the list may be stale.
-  absl::Status status() const;
+  // Not OK while it cannot follow the cluster, which means that the list may be stale.
+  absl::Status status() const { return cache_->status(); }
+  // The list has every change that was committed longer ago than this.
+  std::chrono::milliseconds staleness() const { return cache_->staleness(); }
 
  private:
   friend class Registry;
 
-  ServiceView(Client& client, std::string prefix, ViewOptions options)
-      : client_(client), prefix_(std::move(prefix)), options_(std::move(options)) {}
-  absl::Status Resync();
-  void Start();
-  // Applies events until a resync is due.
-  absl::Status Follow(const std::stop_token& stop);
-  void Apply(const mvccpb::KeyValue& kv);
-  void Publish();
+  ServiceView(std::string prefix, ViewOptions options)
+      : prefix_(std::move(prefix)), options_(std::move(options)) {}
+  absl::Status Start(Client& client);
+  void Apply(std::span<const mvccpb::Event> changes);
 
-  Client& client_;
   const std::string prefix_;
   const ViewOptions options_;
   std::map<std::string, Instance> by_id_;
-  std::int64_t synced_revision_ = 0;
   mutable absl::Mutex mu_;
   std::shared_ptr<const Instances> instances_ ABSL_GUARDED_BY(mu_);  // Shared with callers.
-  absl::Status status_ ABSL_GUARDED_BY(mu_);
-  std::jthread thread_;  // Last: it uses the other members.
+  std::unique_ptr<Cache> cache_;  // Last: its callback uses the other members.
 };
 
 }  // namespace cairn::kv::client::recipes

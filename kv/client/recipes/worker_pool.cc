@@ -34,7 +34,7 @@ absl::Status WorkerPool::Drain(std::chrono::milliseconds timeout) {
   {
     const absl::MutexLock lock(&mu_);
     const absl::Condition drained(+[](int* running) { return *running == 0; }, &running_);
-    if (mu_.AwaitWithTimeout(drained, absl::FromChrono(timeout))) return absl::OkStatus();
+    if (mu_.AwaitWithTimeout(drained, absl::FromChrono(Bounded(timeout)))) return absl::OkStatus();
   }
   cancelled_.request_stop();
   return absl::DeadlineExceededError("workers were still busy at the drain timeout and were asked to stop");

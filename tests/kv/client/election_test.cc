@@ -163,6 +163,23 @@ TEST_F(ElectionTest, IsObservedFromBeforeTheFirstLeaderOn) {
   EXPECT_TRUE(absl::IsCancelled(observer.Stop()));
 }
 
+TEST_F(ElectionTest, TheLeaderAndAnObserverLearnThatItsKeyIsGone) {
+  const auto session = Open();
+  Election election(*session, "e");
+  ASSERT_TRUE(election.Campaign("a").ok());
+  const std::stop_token lost = election.lost();
+  const absl::Status end = ElectionView(client, "e")
+                               .Observe(
+                                   [&](const pb::RangeResponse& leader) {
+                                     cluster.Delete(leader.kvs(0).key());
+                                     return absl::OkStatus();
+                                   },
+                                   [](const pb::ResponseHeader&) { return absl::AbortedError("vacant"); },
+                                   {.timeout = std::chrono::seconds(20)});
+  EXPECT_EQ(MessageOf(end), "vacant");
+  EXPECT_TRUE(Eventually([&] { return lost.stop_requested(); }));
+}
+
 TEST_F(ElectionTest, ObserveEndsWithItsCallbacksError) {
   cluster.Put("e/1", "a");
   const absl::Status end = ElectionView(client, "e").Observe([](const pb::RangeResponse&) {

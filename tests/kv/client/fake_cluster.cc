@@ -20,7 +20,9 @@ namespace cairn::kv::client::testing {
 struct FakeCluster::State {
   absl::Mutex mu;
   FakeStore store;
+  std::uint64_t cluster_id = 1;
   std::int64_t compacted = 0;
+  std::int64_t confirm_at = 0;  // 0: at the present revision.
   int progress_ticks = 0;
   bool fragment = false;
   int pieces_until_break = 0;        // 0: never.
@@ -280,6 +282,7 @@ class FakeCluster::Node {
   }
 
   void FillHeader(pb::ResponseHeader* header) const {
+    header->set_cluster_id(state_.cluster_id);
     header->set_member_id(id_);
     header->set_revision(state_.revision());
   }
@@ -347,6 +350,7 @@ class FakeCluster::Node {
       if (next == 0) next = state_.revision() + 1;
       ticks = state_.progress_ticks;
       FillHeader(created.mutable_header());
+      if (state_.confirm_at > 0) created.mutable_header()->set_revision(std::exchange(state_.confirm_at, 0));
       created.set_created(true);
       compacted = next < state_.compacted;
       ++open_watches;
@@ -509,6 +513,17 @@ void FakeCluster::BreakRangesAfter(int pieces) {
 void FakeCluster::Compact(std::int64_t revision) {
   const absl::MutexLock lock(&state_->mu);
   state_->compacted = revision;
+}
+
+void FakeCluster::StartAnew(std::uint64_t cluster_id) {
+  const absl::MutexLock lock(&state_->mu);
+  state_->store = {};
+  state_->cluster_id = cluster_id;
+}
+
+void FakeCluster::ConfirmNextWatchAt(std::int64_t revision) {
+  const absl::MutexLock lock(&state_->mu);
+  state_->confirm_at = revision;
 }
 
 void FakeCluster::SendProgress() {

@@ -63,6 +63,10 @@ class FakeCluster {
   void BreakRangesAfter(int pieces);
   // Rejects watches that start below `revision`.
   void Compact(std::int64_t revision);
+  // Empties the store, and gives the cluster this ID. The first is 1.
+  void StartAnew(std::uint64_t cluster_id);
+  // The next confirmation of a watch has this revision, as from a member that lags.
+  void ConfirmNextWatchAt(std::int64_t revision);
   // Sends progress at the present revision to all watches.
   void SendProgress();
   // The next streams send at most one event per response, as pieces of a fragmented one; the stream breaks

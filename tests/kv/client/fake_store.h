@@ -12,7 +12,7 @@
 namespace cairn::kv::client::testing {
 
 // The keys and history of a FakeCluster. Supports puts, deletes, ranges sorted by key or create revision, and
-// comparisons of create revisions; ignores everything else. Not thread-safe.
+// comparisons of revisions; ignores everything else. Not thread-safe.
 class FakeStore {
  public:
   std::int64_t revision() const { return static_cast<std::int64_t>(history_.size()) + 1; }
@@ -68,23 +68,8 @@ class FakeStore {
   }
 
   void Txn(const pb::TxnRequest& request, pb::TxnResponse& response) {
-    const bool succeeded = std::all_of(request.compare().begin(), request.compare().end(),
-                                       [&](const pb::Compare& compare) { return Holds(compare); });
-    response.set_succeeded(succeeded);
     std::vector<mvccpb::Event> events;
-    for (const pb::RequestOp& op : succeeded ? request.success() : request.failure()) {
-      pb::ResponseOp& result = *response.add_responses();
-      if (op.has_request_range()) Range(op.request_range(), *result.mutable_response_range());
-      if (op.has_request_put()) {
-        const pb::PutRequest& put = op.request_put();
-        events.push_back(PutOne(put.key(), put.value(), put.lease()));
-        result.mutable_response_put();
-      }
-      if (op.has_request_delete_range()) {
-        result.mutable_response_delete_range()->set_deleted(
-            DeleteOne(op.request_delete_range().key(), events) ? 1 : 0);
-      }
-    }
+    Run(request, response, events);
     if (!events.empty()) history_.push_back(std::move(events));
   }
 
@@ -95,6 +80,26 @@ class FakeStore {
   }
 
  private:
+  void Run(const pb::TxnRequest& request, pb::TxnResponse& response, std::vector<mvccpb::Event>& events) {
+    const bool succeeded = std::all_of(request.compare().begin(), request.compare().end(),
+                                       [&](const pb::Compare& compare) { return Holds(compare); });
+    response.set_succeeded(succeeded);
+    for (const pb::RequestOp& op : succeeded ? request.success() : request.failure()) {
+      pb::ResponseOp& result = *response.add_responses();
+      if (op.has_request_range()) Range(op.request_range(), *result.mutable_response_range());
+      if (op.has_request_txn()) Run(op.request_txn(), *result.mutable_response_txn(), events);
+      if (op.has_request_put()) {
+        const pb::PutRequest& put = op.request_put();
+        events.push_back(PutOne(put.key(), put.value(), put.lease()));
+        result.mutable_response_put();
+      }
+      if (op.has_request_delete_range()) {
+        result.mutable_response_delete_range()->set_deleted(
+            DeleteOne(op.request_delete_range().key(), events) ? 1 : 0);
+      }
+    }
+  }
+
   // At the revision that is being made.
   mvccpb::Event PutOne(const std::string& name, const std::string& value, std::int64_t lease) {
     mvccpb::KeyValue& kv = keys_[name];
@@ -119,11 +124,12 @@ class FakeStore {
     return true;
   }
 
-  // Compares only the create revision, which is 0 for a missing key.
+  // Compares only the create or mod revision, which is 0 for a missing key.
   bool Holds(const pb::Compare& compare) const {
     const auto found = keys_.find(compare.key());
-    const std::int64_t created = found == keys_.end() ? 0 : found->second.create_revision();
-    return created == compare.create_revision();
+    const mvccpb::KeyValue& kv = found == keys_.end() ? mvccpb::KeyValue::default_instance() : found->second;
+    if (compare.target() == pb::Compare::MOD) return kv.mod_revision() == compare.mod_revision();
+    return kv.create_revision() == compare.create_revision();
   }
 
   std::vector<std::vector<mvccpb::Event>> history_;  // history_[i] holds revision i + 2.

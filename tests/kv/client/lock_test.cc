@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <optional>
 #include <thread>
 
 #include "tests/eventually.h"
@@ -41,13 +43,108 @@ TEST_F(LockTest, IsAcquiredAtOnceWhenUncontended) {
   EXPECT_EQ(cluster.KeysFrom("l/"), Keys{});
 }
 
-TEST_F(LockTest, IsTheSameForTheSameSession) {
+TEST_F(LockTest, ExcludesAnotherObjectOfItsSession) {
   const auto session = Open();
   Lock first(*session, "l");
   Lock second(*session, "l");
   ASSERT_TRUE(first.Acquire().ok());
-  ASSERT_TRUE(second.Acquire().ok());
-  EXPECT_EQ(first.token(), second.token());
+  const pb::Compare held_by_first = first.StillHeld();
+  EXPECT_FALSE(second.TryAcquire().value());
+  EXPECT_TRUE(IsHeldByAnother(second.Acquire({.timeout = milliseconds(20)})));
+  EXPECT_TRUE(second.Release().ok());
+  EXPECT_TRUE(Holds(held_by_first));
+
+  std::atomic<bool> waits = false;
+  Waiter waiter(second, {.on_wait = [&](const mvccpb::KeyValue&) { waits = true; }});
+  EXPECT_TRUE(Eventually([&] { return waits.load(); }));
+  ASSERT_TRUE(first.Release().ok());
+  ASSERT_TRUE(waiter.Join().ok());
+  EXPECT_FALSE(Holds(held_by_first));
+  EXPECT_TRUE(Holds(second.StillHeld()));
+}
+
+TEST_F(LockTest, IsTakenOverFromADestroyedObjectOfItsSession) {
+  const auto session = Open();
+  ASSERT_TRUE(Lock(*session, "l").Acquire().ok());
+  Lock next(*session, "l");
+  ASSERT_TRUE(next.TryAcquire().value());
+  EXPECT_TRUE(next.Release().ok());
+  EXPECT_EQ(cluster.KeysFrom("l/"), Keys{});
+}
+
+TEST_F(LockTest, ATryLeavesNoKeyBehindAHolder) {
+  const auto session = Open();
+  cluster.Put("l/1", "");
+  Lock lock(*session, "l");
+  EXPECT_FALSE(lock.TryAcquire().value());
+  EXPECT_EQ(cluster.KeysFrom("l/"), Keys{"l/1"});
+  cluster.Delete("l/1");
+  EXPECT_TRUE(lock.TryAcquire().value());
+}
+
+TEST_F(LockTest, AWaitNamesTheHolderAndThenAKeyWithoutALease) {
+  const auto theirs = Open();
+  const auto ours = Open();
+  Lock held(*theirs, "l");
+  ASSERT_TRUE(held.Acquire().ok());
+  Lock lock(*ours, "l");
+  const auto named = [&] {
+    std::stop_source cancel;
+    std::string key;
+    const auto on_wait = [&](const mvccpb::KeyValue& holder) {
+      key = holder.key();
+      cancel.request_stop();
+    };
+    EXPECT_TRUE(absl::IsCancelled(lock.Acquire({.cancel = cancel.get_token(), .on_wait = on_wait})));
+    return key;
+  };
+  EXPECT_EQ(named(), held.key());
+  cluster.Put("l/config", "data");
+  EXPECT_EQ(named(), "l/config");
+}
+
+TEST_F(LockTest, TellsItsHolderWhenTheKeyIsGone) {
+  const auto session = Open();
+  Lock lock(*session, "l");
+  EXPECT_TRUE(lock.lost().stop_requested());
+  ASSERT_TRUE(lock.Acquire().ok());
+  const std::stop_token first = lock.lost();
+  ASSERT_TRUE(cluster.WaitForWatches(1));
+  EXPECT_FALSE(first.stop_requested());
+  cluster.Delete(lock.key());
+  EXPECT_TRUE(Eventually([&] { return first.stop_requested(); }));
+
+  ASSERT_TRUE(lock.Acquire().ok());
+  const std::stop_token second = lock.lost();
+  EXPECT_FALSE(second.stop_requested());
+  ASSERT_TRUE(session->Close().ok());
+  EXPECT_TRUE(second.stop_requested());
+}
+
+TEST_F(LockTest, TellsItsHolderOfADeletionThatWasCompacted) {
+  const auto session = Open();
+  Lock lock(*session, "l");
+  ASSERT_TRUE(lock.Acquire().ok());
+  cluster.Delete(lock.key());
+  cluster.Compact(cluster.Put(lock.key(), "another's"));
+  const std::stop_token lost = lock.lost();
+  EXPECT_TRUE(Eventually([&] { return lost.stop_requested(); }));
+}
+
+TEST_F(LockTest, TakesTheLongestDurationAsNoTimeout) {
+  constexpr milliseconds kNone = milliseconds::max();
+  constexpr CallOptions kCall = {.timeout = kNone, .dial_timeout = kNone, .attempt_timeout = kNone};
+  Client patient(cluster.endpoints(),
+                 {.dial_timeout = kNone, .keepalive_time = kNone, .keepalive_timeout = kNone});
+  const auto watcher = patient.Watch({.key = "l/1", .open_timeout = kNone, .first_open_timeout = kNone});
+  ASSERT_TRUE(patient.Put("l/1", "", kCall).ok());
+  EXPECT_TRUE(watcher->Next(kNone).ok());
+  const auto session = Session::Open(patient, {.call = kCall}).value();
+  Lock lock(*session, "l");
+  Waiter waiter(lock, {.timeout = kNone, .call = kCall});
+  EXPECT_TRUE(cluster.WaitForWatches(2));
+  cluster.Delete("l/1");
+  EXPECT_TRUE(waiter.Join().ok());
 }
 
 TEST_F(LockTest, IsGrantedInRequestOrder) {
@@ -120,14 +217,16 @@ TEST_F(LockTest, LeavesTheQueueAfterAJoinWithAnUnknownOutcome) {
 
 TEST_F(LockTest, AJoinWithAnUnknownOutcomeDoesNotReleaseTheSessionsLock) {
   const auto session = Open();
-  Lock held(*session, "l");
-  ASSERT_TRUE(held.Acquire().ok());
+  std::optional<Lock> held(std::in_place, *session, "l");
+  ASSERT_TRUE(held->Acquire().ok());
+  const pb::Compare still_held = held->StillHeld();
+  held.reset();
   Lock again(*session, "l");
   cluster.LoseTransactionResponses(kAll);
   EXPECT_FALSE(again.Acquire({.call = kShortCall}).ok());
   cluster.LoseTransactionResponses(0);
   EXPECT_TRUE(again.Release().ok());  // Completes the cleanup.
-  EXPECT_TRUE(Holds(held.StillHeld()));
+  EXPECT_TRUE(Holds(still_held));
 }
 
 TEST_F(LockTest, AFailedReleaseIsRepeated) {

@@ -30,12 +30,43 @@ TEST(WatchCursor, ResumesAfterTheLastEventNotTheHeader) {
   EXPECT_EQ(cursor.resume_revision(), 7);
 }
 
+pb::ResponseHeader HeaderAt(std::int64_t revision, std::uint64_t cluster_id = 0) {
+  pb::ResponseHeader header;
+  header.set_revision(revision);
+  header.set_cluster_id(cluster_id);
+  return header;
+}
+
+WatchCursor::Origin OriginOf(const std::map<std::uint64_t, std::uint64_t>& incarnations) {
+  auto origin = std::make_shared<v1::WatchOrigin>();
+  origin->mutable_incarnations()->insert(incarnations.begin(), incarnations.end());
+  return origin;
+}
+
+TEST(WatchCursor, TellsItsClusterFromOneWithTheSameIds) {
+  WatchCursor cursor(0);
+  cursor.OnCreated(HeaderAt(5, 1), OriginOf({{1, 10}, {2, 20}}));
+  EXPECT_TRUE(cursor.IsOtherCluster(HeaderAt(9, 2), nullptr));
+  EXPECT_TRUE(cursor.IsOtherCluster(HeaderAt(9, 1), OriginOf({{2, 21}})));
+  EXPECT_FALSE(cursor.IsOtherCluster(HeaderAt(9, 1), OriginOf({{3, 30}, {4, 40}}))) << "all were replaced";
+  EXPECT_FALSE(cursor.IsOtherCluster(HeaderAt(9, 0), nullptr)) << "a proxy";
+}
+
+TEST(WatchCursor, AResponseNamesNoRevisionBeyondItsEvents) {
+  WatchCursor cursor(2);
+  pb::WatchResponse behind;
+  *behind.mutable_header() = HeaderAt(900);
+  behind.add_events()->mutable_kv()->set_mod_revision(3);
+  EXPECT_EQ(cursor.OnResponse(behind).value()->header().revision(), 3);
+  EXPECT_EQ(cursor.seen_revision(), 900);
+}
+
 TEST(WatchCursor, FromNowOnIsFixedByTheFirstConfirmation) {
   WatchCursor cursor(0);
   EXPECT_EQ(cursor.resume_revision(), 0);
-  cursor.OnCreated(41);
+  cursor.OnCreated(HeaderAt(41), nullptr);
   EXPECT_EQ(cursor.resume_revision(), 42);
-  cursor.OnCreated(50);
+  cursor.OnCreated(HeaderAt(50), nullptr);
   EXPECT_EQ(cursor.resume_revision(), 42);
 }
 

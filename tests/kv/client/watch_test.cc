@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <thread>
+
 #include "kv/client/client.h"
 #include "raft/base/status.h"
 #include "tests/kv/client/fake_cluster.h"
@@ -63,6 +65,73 @@ TEST(Watcher, DeliversHistoryAndThenWhatIsNew) {
   EXPECT_EQ(TakeUntil(*watcher, 2), Count(2, 2));
   cluster.Put("k2", "b");
   EXPECT_EQ(TakeUntil(*watcher, 3), Count(3, 3));
+}
+
+TEST(Watcher, DeliversAWriteThatPrecedesTheFirstNext) {
+  FakeCluster cluster(1);
+  Client client(cluster.endpoints());
+  const auto watcher = client.Watch(From(0));
+  cluster.Put("k", "v");
+  EXPECT_EQ(TakeUntil(*watcher, 2), Count(2, 2));
+}
+
+TEST(Watcher, TheTimeBeforeTheFirstNextDoesNotCountAsAFailureToOpen) {
+  FakeCluster cluster(1);
+  Client client(cluster.endpoints());
+  cluster.Put("k", "v");
+  const auto opens_late = [&](milliseconds timeout) {
+    WatchOptions options = From(2);
+    options.first_open_timeout = timeout;
+    const auto watcher = client.Watch(std::move(options));
+    std::this_thread::sleep_for(timeout);
+    return watcher->Next(kLongSilence).ok();
+  };
+  EXPECT_TRUE(testing::WithShortTimeout(milliseconds(300), opens_late));
+}
+
+// Returns the next result after the member has restarted, with `meanwhile` in between.
+absl::Status NextAfterRestart(absl::FunctionRef<void(FakeCluster&)> meanwhile) {
+  FakeCluster cluster(1);
+  Client client(cluster.endpoints());
+  const auto watcher = client.Watch(From(0));
+  for (int i = 0; i < 3; ++i) cluster.Put("k", "v");
+  TakeUntil(*watcher, 4);
+  cluster.Kill(0);
+  meanwhile(cluster);
+  cluster.Restart(0);
+  return watcher->Next(kLongSilence).status();
+}
+
+TEST(Watcher, EndsAtAStoreThatHasGoneBack) {
+  const absl::Status end = NextAfterRestart([](FakeCluster& cluster) { cluster.StartAnew(1); });
+  EXPECT_TRUE(NeedsNewList(end));
+  EXPECT_EQ(MessageOf(end), "the store has gone back from revision 4 to 1");
+}
+
+TEST(Watcher, EndsAtAnotherCluster) {
+  EXPECT_TRUE(NeedsNewList(NextAfterRestart([](FakeCluster& cluster) {
+    cluster.StartAnew(2);
+    for (int i = 0; i < 9; ++i) cluster.Put("k", "v");
+  })));
+}
+
+TEST(Watcher, ContinuesAtAMemberThatMerelyLags) {
+  const absl::Status next = NextAfterRestart([](FakeCluster& cluster) {
+    cluster.ConfirmNextWatchAt(2);
+    cluster.Put("k", "v");
+  });
+  EXPECT_TRUE(next.ok()) << MessageOf(next);
+}
+
+TEST(Watcher, TellsAQuietKeyFromAClusterThatIsDown) {
+  FakeCluster cluster(1);
+  Client client(cluster.endpoints());
+  const auto watcher = client.Watch(From(0));
+  EXPECT_TRUE(watcher->status().ok());
+  cluster.Kill(0);
+  DriveUntil(*watcher, [&] { return !watcher->status().ok(); });
+  cluster.Restart(0);
+  DriveUntil(*watcher, [&] { return watcher->status().ok(); });
 }
 
 TEST(Watcher, ATimeoutDoesNotEndTheWatch) {

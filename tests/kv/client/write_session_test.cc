@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 
 TEST(SessionNumbers, AcknowledgesOnlyBelowTheOldestPendingNumber) {
-  SessionNumbers numbers(7);
+  SessionNumbers numbers(7, kMinSessionTtl, {});
   EXPECT_EQ(numbers.answered(), 0U);
   const std::uint64_t first = numbers.Take();
   const std::uint64_t second = numbers.Take();
@@ -55,6 +55,22 @@ TEST(WriteSession, IsOpenedAgainWhenTheClusterHasForgottenIt) {
   session.Forget(first);  // Another thread notices late.
   EXPECT_EQ(*session.Get(milliseconds(1), open), second);
   EXPECT_EQ(opened, 2);
+}
+
+TEST(WriteSession, IsOpenedAgainBeforeItCanExpireDuringACall) {
+  using std::chrono::seconds;
+  WriteSession session;
+  std::int64_t opened = 0;
+  const auto open = [&]() -> absl::StatusOr<std::int64_t> { return ++opened; };
+  const auto sessions_after = [&](seconds time, milliseconds timeout) {
+    (*session.Get(timeout, open, SteadyTime(time)))->Renewed(SteadyTime(time));
+    return opened;
+  };
+  for (const int time : {0, 15, 30, 45}) EXPECT_EQ(sessions_after(seconds(time), seconds(5)), 1);
+  EXPECT_EQ(sessions_after(seconds(65), seconds(5)), 2) << "it may end 22.5 s after its last request";
+  EXPECT_EQ(sessions_after(seconds(66), seconds(60)), 3);
+  EXPECT_EQ(sessions_after(seconds(67), seconds(60)), 3);
+  EXPECT_EQ(SessionTtlFor(milliseconds::max()), std::chrono::minutes(20));
 }
 
 TEST(WriteSession, IsSkippedIfTheClusterHasNoSessions) {

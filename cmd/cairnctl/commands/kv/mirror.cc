@@ -16,19 +16,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::int64_t kPage = 1000;
 constexpr milliseconds kProgressInterval{1000};
 // Well below the server's request limit of 1.5 MiB. A single key may exceed it.
 constexpr std::size_t kMaxBatchBytes = 512 * 1024;
-
-// Empty while no endpoint responds.
-std::optional<bool> IsCairn(kv::client::Client& client, const kv::client::CallOptions& call) {
-  for (const std::size_t endpoint : client.endpoints().Order()) {
-    const absl::Status status = client.maintenance().Version(endpoint, call).status();
-    if (status.ok() || absl::IsUnimplemented(status)) return status.ok();
-  }
-  return std::nullopt;
-}
 
 constexpr Usage kMakeMirrorUsage = {
     .path = "make-mirror",
@@ -91,52 +81,41 @@ absl::Status RunMakeMirror(CommandContext& context, const Arguments& arguments,
 
 absl::Status Mirror::Run(OnReport on_report) {
   next_report_ = std::chrono::steady_clock::now() + options_.report_interval;
-  if (options_.revision > 0) return CopyChanges(options_.revision, on_report);
-  CAIRN_ASSIGN_OR_RETURN(const std::int64_t copied, CopyCurrentKeys(on_report));
-  return CopyChanges(copied + 1, on_report);
+  if (options_.revision > 0) return CopyChanges({}, on_report);
+  CAIRN_ASSIGN_OR_RETURN(const pb::ResponseHeader copied, CopyCurrentKeys(on_report));
+  return CopyChanges(copied, on_report);
 }
 
-absl::StatusOr<std::int64_t> Mirror::CopyCurrentKeys(OnReport on_report) {
+absl::StatusOr<pb::ResponseHeader> Mirror::CopyCurrentKeys(OnReport on_report) {
   const KeySpan span = PrefixSpan(options_.prefix);
-  pb::RangeRequest request;
-  request.set_key(span.key);
-  request.set_range_end(span.end);
-  request.set_limit(kPage);
-  while (true) {
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse page, source_.kv().Get(request, options_.call));
-    // All pages are read at one revision, so that the watch continues from a consistent copy.
-    if (request.revision() == 0) request.set_revision(page.header().revision());
+  const auto copy = [&](const pb::RangeResponse& page) -> absl::Status {
     for (const mvccpb::KeyValue& kv : page.kvs()) {
       CAIRN_RETURN_IF_ERROR(FlushIfFull(kv.key().size() + kv.value().size()));
       AddPut(kv);
     }
     CAIRN_RETURN_IF_ERROR(Flush());
-    CAIRN_RETURN_IF_ERROR(Report(on_report));
-    if (!page.more() || page.kvs().empty()) return request.revision();
-    request.set_key(page.kvs().rbegin()->key() + '\0');
-  }
+    return Report(on_report);
+  };
+  return source_.kv().ReadPages(span.key, span.end, options_.call, copy);
 }
 
-absl::Status Mirror::CopyChanges(std::int64_t from, OnReport on_report) {
+absl::Status Mirror::CopyChanges(const pb::ResponseHeader& copied, OnReport on_report) {
   const KeySpan span = PrefixSpan(options_.prefix);
   kv::client::WatchOptions options;
   options.key = span.key;
   options.range_end = span.end;
-  options.start_revision = from;
+  options.start_revision = options_.revision;
   options.first_open_timeout = options_.call.timeout;
   options.progress_notify = true;
-  // A quiet watch must keep up with the revision, or it cannot resume after a compaction. Some releases of
-  // etcd respond to such a request ahead of their events, which a resumed watch would then skip.
-  std::optional<bool> source_is_cairn;
-  const std::unique_ptr<kv::client::Watcher> watcher = source_.Watch(std::move(options));
+  kv::client::Watcher watcher(source_.endpoints(), std::move(options), copied);
   while (true) {
     CAIRN_RETURN_IF_ERROR(Report(on_report));
     const auto left = std::chrono::ceil<milliseconds>(next_report_ - std::chrono::steady_clock::now());
     const absl::StatusOr<pb::WatchResponse> response =
-        watcher->Next(std::clamp<milliseconds>(left, milliseconds(0), kProgressInterval));
+        watcher.Next(std::clamp<milliseconds>(left, milliseconds(0), kProgressInterval));
     if (absl::IsDeadlineExceeded(response.status())) {
-      if (!source_is_cairn) source_is_cairn = IsCairn(source_, options_.call);
-      if (source_is_cairn.value_or(false)) watcher->RequestProgress();
+      // A quiet watch must keep up with the revision, or it cannot resume after a compaction.
+      watcher.RequestProgress();
       continue;
     }
     if (!response.ok()) return response.status();

@@ -37,9 +37,10 @@ class Mirror {
   absl::Status Run(OnReport on_report);
 
  private:
-  // Copies all keys at one revision, and returns that revision.
-  absl::StatusOr<std::int64_t> CopyCurrentKeys(OnReport on_report);
-  absl::Status CopyChanges(std::int64_t from, OnReport on_report);
+  // Copies all keys at one revision, and returns its header.
+  absl::StatusOr<pb::ResponseHeader> CopyCurrentKeys(OnReport on_report);
+  // Begins after `copied`, or at the revision of the options if that is empty.
+  absl::Status CopyChanges(const pb::ResponseHeader& copied, OnReport on_report);
   absl::Status CopyEvents(const pb::WatchResponse& response);
   absl::Status Report(OnReport on_report);
 

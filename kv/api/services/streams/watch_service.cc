@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "cairn/members.pb.h"
 #include "etcd/rpc.pb.h"
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/protocol/errors.h"
@@ -22,6 +23,20 @@ namespace {
 
 // Reading pauses beyond this many, which bounds the responses owed to a client that does not read.
 constexpr std::size_t kMaxPendingRequests = 1024;
+
+bool WantsOrigin(const etcdserverpb::WatchRequest& request) {
+  const auto& unknown = etcdserverpb::WatchRequest::GetReflection()->GetUnknownFields(request);
+  return !unknown.empty() && unknown.field(0).number() == cairn::v1::WatchOrigin::kWantedFieldNumber;
+}
+
+// Appended to a response, these fields become part of it.
+Bytes EncodeOrigin(const Members& members) {
+  cairn::v1::WatchOrigin origin;
+  for (const MemberInfo& member : members.members) {
+    if (member.incarnation) (*origin.mutable_incarnations())[member.id.value()] = member.incarnation->value();
+  }
+  return Bytes::Own(origin.SerializeAsString());
+}
 
 class WatchDriver final : public StreamDriver, private Completion {
  public:
@@ -51,6 +66,7 @@ class WatchDriver final : public StreamDriver, private Completion {
       return call_.Finish(MalformedRequest("WatchRequest"));
     }
     AuditIfPermitted(message.view);
+    owes_origin_ = owes_origin_ || WantsOrigin(*request);
     stream_->Handle(*request);
     call_.load().Add({.requests = 1, .received_bytes = message.view.size()});
     if (!writing_) Pump();
@@ -198,9 +214,11 @@ class WatchDriver final : public StreamDriver, private Completion {
   }
 
   [[nodiscard]] std::optional<EncodedMessage> Take() {
-    const std::optional<EncodedMessage> response = stream_->Take();
+    std::optional<EncodedMessage> response = stream_->Take();
     ChargeCatchUp();
     if (!response || discard_responses_) return std::nullopt;
+    if (std::exchange(owes_origin_, false))
+      response->push_back(EncodeOrigin(*call_.backend().deps.members()));
     call_.load().Add({.sent_bytes = SizeOf(*response)});
     return EncodePieces(*response);
   }
@@ -219,6 +237,7 @@ class WatchDriver final : public StreamDriver, private Completion {
   bool awaits_turn_ = false;
   bool has_turn_ = false;
   bool writing_ = false;
+  bool owes_origin_ = false;  // The next response carries a WatchOrigin.
   // The stream's credentials were accepted at some time, or none were needed.
   bool had_user_ = false;
   bool reconnecting_ = false;  // The stream ends once nothing is ready to send.
