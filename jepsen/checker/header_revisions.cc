@@ -10,8 +10,9 @@ namespace cairn::jepsen {
 
 absl::Status HeaderRevisions::Add(const History& history) {
   for (const Operation& operation : history.operations) {
-    // A watch's responses follow its stream, which may lag the store. The watch checker orders them.
-    if (operation.outcome != CallOutcome::kOk || !operation.node || operation.f == "watched") continue;
+    // A watch's responses and a cache follow a stream, which may lag the store. Other checkers order them.
+    const bool may_lag = operation.f == "watched" || operation.f == "cached";
+    if (operation.outcome != CallOutcome::kOk || !operation.node || may_lag) continue;
     MemberHistory& member = members_[*operation.node];
     if (operation.f == "rollback") {
       const auto since = operation.fields.find("since");

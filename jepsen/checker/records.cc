@@ -289,7 +289,7 @@ SerializableHistory SerializableHistoryOf(const History& history) {
     const auto& [f, fields] = std::tie(history.operations[i].f, history.operations[i].fields);
     const Call call = CallOf(history, i);
     if (f == "put") result.puts.push_back({call, Text(fields, "key"), Text(fields, "value")});
-    if (!call.ok() || (f != "read" && f != "snapshot")) continue;
+    if (!call.ok() || (f != "read" && f != "cached" && f != "snapshot")) continue;
     result.reads.push_back({.call = call, .kvs = {}, .may_lack = fields.value("may_lack", true)});
     for (const Json& kv : fields.at("kvs")) {
       result.reads.back().kvs.push_back(

@@ -20,7 +20,7 @@ struct SerializableHistory {
     std::string value;
     std::int64_t mod_revision = 0;
   };
-  // All keys, from a serializable read or a restored snapshot.
+  // All keys, from a serializable read, a cache or a restored snapshot.
   struct Read {
     Call call;
     std::vector<KeyValue> kvs;

@@ -4,22 +4,26 @@
 #include <utility>
 
 #include "jepsen/workload/client_threads.h"
+#include "jepsen/workload/txn.h"
 #include "jepsen/workload/workloads.h"
+#include "kv/client/transaction.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
 namespace {
 
-namespace pb = kv::client::pb;
-
-constexpr std::uint64_t kCounters = 3;
+constexpr std::uint64_t kCounters = 4;
+// This one is incremented by Transact(), so its value equals its version.
+constexpr std::uint64_t kTransactedCounter = 3;
 
 class Counter final : public Workload {
  public:
   explicit Counter(const WorkloadContext& context)
       : context_(context), threads_(context, [this](LoadClient& client) {
-          const std::string counter = fmt::format("{}c/{}", context_.prefix, client.rng().Below(kCounters));
-          return client.rng().Below(100) < 25 ? Read(client, counter) : Take(client, counter);
+          const std::uint64_t number = client.rng().Below(kCounters);
+          const std::string counter = fmt::format("{}c/{}", context_.prefix, number);
+          if (client.rng().Below(100) < 25) return Read(client, counter);
+          return number == kTransactedCounter ? Increment(client, counter) : Take(client, counter);
         }) {}
 
   void Stop() override { threads_.Stop(); }
@@ -27,6 +31,7 @@ class Counter final : public Workload {
 
  private:
   static absl::Status Take(LoadClient& client, const std::string& counter);
+  static absl::Status Increment(LoadClient& client, const std::string& counter);
   static absl::Status Read(LoadClient& client, const std::string& counter);
 
   const WorkloadContext context_;
@@ -44,6 +49,21 @@ absl::Status Counter::Take(LoadClient& client, const std::string& counter) {
                          operation.fields["value"] = response.prev_kv().version() + 1;
                          return absl::OkStatus();
                        });
+}
+
+absl::Status Counter::Increment(LoadClient& client, const std::string& counter) {
+  return client.Invoke(
+      Effect::kWrite, "take", {{"counter", counter}}, [&](Operation& operation) -> absl::Status {
+        std::int64_t value = 0;
+        const auto increment = [&](kv::client::Transaction& txn) {
+          value = NumberIn(txn.Get(counter).value_or("0")) + 1;
+          txn.Put(counter, fmt::to_string(value));
+        };
+        CAIRN_ASSIGN_OR_RETURN(operation.revision, kv::client::Transact(client.client(), {counter}, increment,
+                                                                        client.call_options()));
+        operation.fields["value"] = value;
+        return absl::OkStatus();
+      });
 }
 
 absl::Status Counter::Read(LoadClient& client, const std::string& counter) {

@@ -71,10 +71,10 @@ absl::Status LockWorkload::Step(LoadClient& client) {
       std::unique_ptr<kv::client::Session> session,
       kv::client::Session::Open(client.client(), {.ttl = kTtl, .call = client.call_options()}));
   std::atomic<Nanoseconds> lost = std::numeric_limits<Nanoseconds>::max();
-  std::optional<std::stop_callback<std::function<void()>>> on_lost;
-  on_lost.emplace(session->lost(), [&] { lost = client.recorder().Now(); });
   std::optional<kv::client::Lock> lock(std::in_place, *session, name);
   CAIRN_RETURN_IF_ERROR(Acquire(client, *lock, name));
+  std::optional<std::stop_callback<std::function<void()>>> on_lost;
+  on_lost.emplace(lock->lost(), [&] { lost = client.recorder().Now(); });
   const LockHolder holder{.lock = name, .token = lock->token(), .still_held = lock->StillHeld()};
   const bool pauses = client.rng().Chance(1, 20);
   for (std::uint64_t writes = client.rng().Between(1, kMaxWrites);

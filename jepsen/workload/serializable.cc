@@ -1,11 +1,14 @@
 #include <fmt/format.h>
 
 #include <atomic>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "jepsen/workload/client_threads.h"
 #include "jepsen/workload/txn.h"
 #include "jepsen/workload/workloads.h"
+#include "kv/client/cache.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -22,12 +25,14 @@ class Serializable final : public Workload {
         readers_(context, [this](LoadClient& client) {
           // Local reads are so fast that they would fill the history.
           std::this_thread::sleep_for(std::chrono::milliseconds(5));
+          if (client.number() < caches_.size() && client.rng().Chance(1, 2)) return ReadCache(client);
           return client.rng().Chance(1, 5) ? Status(client) : Read(client);
         }) {}
 
   void Stop() override {
     writers_.Stop();
     readers_.Stop();
+    caches_.clear();
   }
 
   absl::Status FinalRead() override {
@@ -39,6 +44,12 @@ class Serializable final : public Workload {
   }
 
  private:
+  // It has a client of its own, because the readers' clients end with their threads.
+  struct MemberCache {
+    std::unique_ptr<kv::client::Client> client;
+    std::unique_ptr<kv::client::Cache> cache;
+  };
+
   absl::Status Put(LoadClient& client) {
     pb::PutRequest request;
     request.set_key(prefix_ + fmt::to_string(client.rng().Below(kSerializableKeys)));
@@ -75,6 +86,23 @@ class Serializable final : public Workload {
     });
   }
 
+  absl::Status ReadCache(LoadClient& client) {
+    MemberCache& own = caches_[client.number()];
+    if (own.cache == nullptr) {
+      if (own.client == nullptr)
+        own.client = std::make_unique<kv::client::Client>(std::vector{client.endpoint()}, context_.channel);
+      CAIRN_ASSIGN_OR_RETURN(own.cache,
+                             kv::client::Cache::Open(*own.client, prefix_, {.call = client.call_options()}));
+    }
+    return client.Invoke(Effect::kRead, "cached", {}, [&](Operation& operation) -> absl::Status {
+      CAIRN_RETURN_IF_ERROR(own.cache->status());  // An outage must not count as served.
+      const pb::RangeResponse keys = own.cache->List();
+      operation.revision = keys.header().revision();
+      operation.fields["kvs"] = SerializableKeysIn(keys, context_.prefix);
+      return absl::OkStatus();
+    });
+  }
+
   static absl::Status Status(LoadClient& client) {
     return client.Invoke(Effect::kRead, "status", {}, [&](Operation& operation) -> absl::Status {
       CAIRN_ASSIGN_OR_RETURN(const pb::StatusResponse response,
@@ -87,6 +115,8 @@ class Serializable final : public Workload {
   const WorkloadContext context_;
   const std::string prefix_ = context_.prefix + kSerializablePrefix;
   std::atomic<std::int64_t> last_value_ = 0;
+  // Each belongs to the first reader of its member.
+  std::vector<MemberCache> caches_{context_.endpoints.size()};
   // Last: the threads use the other fields. Readers have their own, since a put blocks without a quorum.
   ClientThreads writers_;
   ClientThreads readers_;

@@ -20,6 +20,7 @@ std::unique_ptr<Workload> StartBank(const WorkloadContext& context);
 std::unique_ptr<Workload> StartContracts(const WorkloadContext& context);
 
 // The counter workload: each put takes the key's next version as a unique number; reads return the last one.
+// One counter is read, incremented and written by the client's Transact() instead.
 std::unique_ptr<Workload> StartCounter(const WorkloadContext& context);
 
 // The lease workload: leases with one key each are renewed for a while and then left to expire, while clients
@@ -48,6 +49,7 @@ std::unique_ptr<Workload> StartMembers(const WorkloadContext& context);
 std::unique_ptr<Workload> StartRegister(const WorkloadContext& context);
 
 // The serializable workload: puts of a few keys, and requests that a member serves from its local state.
+// Some reads come from the client's Cache, which must show past states too.
 std::unique_ptr<Workload> StartSerializable(const WorkloadContext& context);
 
 // The workload's keys in `state`, as the field `kvs` of a record. `prefix` is that of the run.
