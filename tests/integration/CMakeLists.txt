@@ -202,6 +202,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   cairn_integration_test(dev_regions LONG TIMEOUT 900)
   # And this what is installed of it; another build's sanitizers would be needed by the program that uses it.
   cairn_integration_test(package)
+  cairn_integration_test(client_page)
   cairn_integration_test(recipes_package LONG)
   cairn_integration_test(dist LONG TIMEOUT 1800)
   cairn_integration_test(arm64 LONG TIMEOUT 3600)

@@ -29,7 +29,7 @@ class FetchContentTest(unittest.TestCase):
     def test_the_page_about_the_client(self):
         app = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-fetch-")))
         commit_working_tree(app / "origin")
-        (_, cmake), (source,), (promised,) = blocks("cmake"), blocks("cpp"), blocks("text")
+        (_, cmake), (source, *_), (promised,) = blocks("cmake"), blocks("cpp"), blocks("text")
         (app / "app.cc").write_text(source, encoding="utf-8")
         (app / "CMakeLists.txt").write_text(re.sub(r"GIT_REPOSITORY \S+", f"GIT_REPOSITORY file://{app}/origin", cmake) + """
             if(TARGET cairn::recipes)

@@ -13,6 +13,10 @@ from version_test import VERSION
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(cairnd_from_environment()).resolve().parents[1]
+# A shared library that links the recipes, and with them the client.
+PLUGIN = """add_library(plugin SHARED plugin.cc)
+target_link_libraries(plugin $<LINK_LIBRARY:WHOLE_ARCHIVE,cairn::recipes>)
+"""
 
 
 def blocks(language):
@@ -31,14 +35,15 @@ class PackageTest(unittest.TestCase):
     def write_app(self):
         """The page's program, beside a file that includes every header there is: each has to find all that it includes."""
         self.app.mkdir()
-        (cmake, _), (source,) = blocks("cmake"), blocks("cpp")
+        (cmake, _), (source, *_) = blocks("cmake"), blocks("cpp")
         (self.app / "app.cc").write_text(source, encoding="utf-8")
+        (self.app / "plugin.cc").write_text("", encoding="utf-8")
         root = self.prefix / "include" / "cairn"
         headers = sorted(path.relative_to(root) for path in root.rglob("*.h"))
         self.assertIn(pathlib.Path("kv/client/client.h"), headers)
         (self.app / "headers.cc").write_text("".join(f'#include "{header}"\n' for header in headers), encoding="utf-8")
         (self.app / "CMakeLists.txt").write_text(
-            f"{cmake}target_sources(app PRIVATE headers.cc)\ntarget_compile_options(app PRIVATE -Wall -Wextra -Werror)\n", encoding="utf-8")
+            f"{cmake}target_sources(app PRIVATE headers.cc)\n{PLUGIN}target_compile_options(app PRIVATE -Wall -Wextra -Werror)\n", encoding="utf-8")
 
     def test_the_page_about_the_client(self):
         self.write_app()

@@ -8,11 +8,15 @@ import time
 
 
 class SlowLink:
-    """Both limits hold for each direction of each connection. `uploaded` and `downloaded` count the delivered bytes."""
+    """Both limits hold for each direction of each connection. `uploaded` and `downloaded` count the delivered bytes.
+
+    While `cut` is set, nothing is delivered and the connections stay open.
+    """
 
     def __init__(self, target, bytes_per_second, delay=0):
         self.target, self.bytes_per_second, self.delay = target, bytes_per_second, delay
         self.uploaded = self.downloaded = 0
+        self.cut = False
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.stopping = threading.Event()
@@ -48,6 +52,8 @@ class SlowLink:
 
         sent_at = 0
         while data := await reader.read(32 << 10):
+            while self.cut:
+                await asyncio.sleep(0.05)
             sent_at = max(sent_at, time.monotonic() - 0.02) + len(data) / self.bytes_per_second
             await asyncio.sleep(sent_at - time.monotonic())
             asyncio.get_running_loop().call_later(self.delay, deliver, data)
