@@ -1,18 +1,25 @@
-"""The programs of docs/applications/etcd-clients.md, with mutual TLS and a user. Needs `.ci/with go-clients`."""
+"""The programs of docs/applications/etcd-clients.md, as printed, on local clusters. Needs `.ci/with go-clients`."""
 
-import os
 import pathlib
 import re
 import sys
-import unittest
 
+import isolated
 import suite
-from pki import TlsCluster, client_files
+from everyday import EverydayTest
 from programs import run
-from users import FAST, add_user, enable, password
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GO = ROOT / "build/etcd-3.5-go"
+
+# The certificate names no user, so only the login grants anything.
+LOG_IN = """
+cairnctl role add app && cairnctl role grant-permission app readwrite app/ --prefix
+cairnctl user add app:secret && cairnctl user grant-role app app
+certs=$(dirname "$CAIRNCTL_CACERT")
+cairnctl cert issue nobody --dir "$certs"
+export CAIRNCTL_CERT=$certs/nobody.crt CAIRNCTL_KEY=$certs/nobody.key APP_USER=app APP_PASSWORD=secret
+"""
 
 
 def block(language):
@@ -21,29 +28,38 @@ def block(language):
     return text
 
 
-class EtcdClientsPageTest(unittest.TestCase):
+def secure_setup():
+    return block("sh").replace("cluster up", "cluster up --secure")
+
+
+class EtcdClientsPageTest(EverydayTest):
     def setUp(self):
-        self.cluster = self.enterContext(TlsCluster(extra=FAST))
-        files = client_files(self.cluster)
-        add_user(enable(self.cluster.nodes[0], files), "app")
-        self.variables = dict(zip(("CAIRNCTL_CACERT", "CAIRNCTL_CERT", "CAIRNCTL_KEY"), files, strict=True),
-                              CAIRNCTL_ENDPOINTS=",".join(f"https://{node.client}" for node in self.cluster.nodes),
-                              APP_USER="app", APP_PASSWORD=password("app"))
-
-    def test_python(self):
-        self.assertEqual(run(sys.executable, "-c", block("python"), **self.variables), block("text"))
-
-    def test_go(self):
-        source = self.cluster.directory / "main.go"
+        super().setUp()
+        (self.directory / "example.py").write_text(block("python"), encoding="utf-8")
         # Debian's sources are built without modules, where this package's path has no version.
-        source.write_text(block("go").replace("/pkg/v3/", "/pkg/"), encoding="utf-8")
-        printed = run(GO / "usr/bin/go", "run", source, env={"PATH": os.environ["PATH"]}, GO111MODULE="off", GOTOOLCHAIN="local",
-                      CGO_ENABLED="0", GOPATH=str(GO / "usr/share/gocode"), GOCACHE=str(GO / "cache"), **self.variables)
-        self.assertEqual(printed, block("text"))
+        (self.directory / "example.go").write_text(block("go").replace("/pkg/v3/", "/pkg/"), encoding="utf-8")
+        run(GO / "usr/bin/go", "build", "example.go", cwd=self.directory, env=self.environment, GO111MODULE="off",
+            GOTOOLCHAIN="local", CGO_ENABLED="0", GOPATH=str(GO / "usr/share/gocode"), GOCACHE=str(GO / "cache"))
+        self.addCleanup(self.sh, "cairnctl cluster down")
+
+    def check(self, setup):
+        variables = self.sh(f"{{\n{setup}}} >&2\nexport -p")
+        for program in (f"{sys.executable} example.py", "./example"):
+            with self.subTest(program):
+                self.assertEqual(self.sh(variables + program), block("text"))
+
+    def test_a_plain_cluster(self):
+        self.check(block("sh"))
+
+    def test_a_secure_cluster(self):
+        self.check(secure_setup())
+
+    def test_a_secure_cluster_with_a_login(self):
+        self.check(secure_setup() + LOG_IN)
 
 
 if __name__ == "__main__":
     if not (GO / "usr/bin/go").exists():
         print("skipped: run this under `.ci/with go-clients --`")
         sys.exit(suite.SKIPPED)
-    suite.main()
+    isolated.main()
