@@ -107,6 +107,8 @@ int Run(kv::ProgramName program, const std::vector<std::string>& arguments) {
   if (invocation.help) return Help(name, commands, invocation);
   if (invocation.version) return Print(VersionText());
   const std::string asked = invocation.PathWith(invocation.unknown.value_or(""));
+  // etcdctl lists its global flags with this command. They are part of the help here.
+  if (program == kv::ProgramName::kEtcdctl && asked == "options") return Help(name, commands, invocation);
   if (options.has_etcd_name() && !WhyUnsupported(asked).empty())
     return Fail(fmt::format("cairn does not support '{} {}'", name, asked), WhyUnsupported(asked));
   if (const CliCommand* const command = FindCommand(commands, invocation.path))

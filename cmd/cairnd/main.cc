@@ -25,6 +25,7 @@
 #include "kv/config/make_settings.h"
 #include "kv/config/program_name.h"
 #include "kv/datadir/data_directory.h"
+#include "kv/model/etcd_version.h"
 #include "kv/model/text.h"
 #include "kv/node/node_auth.h"
 #include "kv/telemetry/log/log.h"
@@ -151,8 +152,8 @@ std::string EtcdVersionText() {
   std::string_view architecture = system.machine;
   if (architecture == "x86_64") architecture = "amd64";
   if (architecture == "aarch64") architecture = "arm64";
-  return fmt::format("etcd Version: {}.0\nGit SHA: {}\nGo Version: none (cairn {})\nGo OS/Arch: linux/{}\n",
-                     kEtcdApiVersion, cairn::BuildCommit(), CAIRN_VERSION, architecture);
+  return fmt::format("etcd Version: {}\nGit SHA: {}\nGo Version: none (cairn {})\nGo OS/Arch: linux/{}\n",
+                     kEtcdVersion, cairn::BuildCommit(), CAIRN_VERSION, architecture);
 }
 
 // Once its flags are parsed, etcd exits with 1 on any error, and with 0 after its removal from the cluster.

@@ -7,9 +7,6 @@
 
 namespace cairn::kv {
 
-// The etcd release that the programs report as theirs.
-inline constexpr std::string_view kEtcdApiVersion = "3.6";
-
 // The name that a program was started under. etcd's names select etcd's defaults and output.
 enum class ProgramName : std::uint8_t { kCairn, kEtcd, kEtcdctl, kEtcdutl };
 

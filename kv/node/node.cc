@@ -263,9 +263,11 @@ absl::Status RunningNode::MakeParts() {
 }
 
 MemberIdentity RunningNode::MakeHeaderIdentity() {
-  return {.cluster_id = storage_.identity().cluster.value(),
-          .member_id = storage_.identity().member.value(),
-          .raft_term = [replica = replica_.get()] { return replica->term().value(); }};
+  return {
+      .cluster_id = storage_.identity().cluster.value(),
+      .member_id = storage_.identity().member.value(),
+      .raft_term = [replica = replica_.get()] { return replica->term().value(); },
+      .leader_id = [replica = replica_.get()] { return replica->leader().value_or(raft::NodeId{}).value(); }};
 }
 
 void RunningNode::MakeTransport() {

@@ -14,6 +14,7 @@ struct MemberIdentity {
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
   std::function<std::uint64_t()> raft_term;  // Thread-safe, cheap.
+  std::function<std::uint64_t()> leader_id;  // Likewise. Returns 0 while no leader is known.
 };
 
 // The limits and memory budgets of a Hub.

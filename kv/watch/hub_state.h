@@ -41,6 +41,7 @@ struct HubState {
     return {.cluster_id = identity.cluster_id,
             .member_id = identity.member_id,
             .raft_term = identity.raft_term(),
+            .leader_id = identity.leader_id(),
             .revision = revision};
   }
 

@@ -81,6 +81,7 @@ void Fill(const WatchHeader& header, etcdserverpb::ResponseHeader& message) {
   message.set_member_id(header.member_id);
   message.set_revision(header.revision.value());
   message.set_raft_term(header.raft_term);
+  message.set_leader_id(header.leader_id);
 }
 
 EncodedMessage AppendEvents(std::string&& begun, std::span<const SelectedEvent> events) {

@@ -23,6 +23,7 @@ struct WatchHeader {
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
   std::uint64_t raft_term = 0;
+  std::uint64_t leader_id = 0;
   Revision revision;
 };
 

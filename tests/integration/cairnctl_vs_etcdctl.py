@@ -133,7 +133,7 @@ MASKS = [
     (re.compile(rb'"ttl":\d+'), b'"ttl":T'),
     (re.compile(rb'"TTL" : \d+\n"GrantedTTL"'), b'"TTL" : T\n"GrantedTTL"'),
     # The set of fields grows with the API; etcdctl 3.4 prints those of 3.4.
-    (re.compile(rb',"(storageVersion|dbSizeQuota|downgradeInfo|hash_revision)":("[^"]*"|\d+|\{[^}]*\})'), b''),
+    (re.compile(rb',"(storageVersion|dbSizeQuota|downgradeInfo|hash_revision|leader_id)":("[^"]*"|\d+|\{[^}]*\})'), b''),
 ]
 
 

@@ -27,6 +27,7 @@ class EtcdNamesTest(isolated.IsolatedTest):
         for ours, theirs in (("./etcd --version", f"{ETCD} --version"), ("./etcdctl version", f"{ETCDCTL} version")):
             self.assertEqual(re.sub(":.*", "", self.call(ours)), re.sub(":.*", "", self.call(theirs)))
             self.assertEqual(self.call(ours).split()[2], served)
+        self.assertEqual(served, "3.7.0")
         self.assertEqual(self.call("./etcdutl version"), self.call("./etcdctl version").replace("etcdctl", "etcdutl"))
 
     def test_a_script_gets_etcds_output_and_exit_codes(self):
@@ -53,6 +54,22 @@ class EtcdNamesTest(isolated.IsolatedTest):
                                 ("endpoint status -w fields", '"DBSizeInUse" : ')):
             self.assertIn(text, self.call(f"./etcdctl {arguments}"))
             self.assertNotIn(text, self.call(f"{CAIRNCTL} {arguments}"))
+
+    def test_hex_applies_to_every_id_in_the_json_of_member_commands(self):
+        self.serve()
+
+        def member(arguments):
+            response = json.loads(self.call(f"./etcdctl member {arguments} --hex -w json"))
+            self.assertEqual([response["header"][name] for name in ("member_id", "leader_id")], ["8e9e05c52164694d"] * 2)
+            self.assertIn("8e9e05c52164694d", [each["ID"] for each in response["members"]])
+            return response
+
+        added = member("add second --learner --peer-urls=http://127.0.0.1:2480")["member"]["ID"]
+        for arguments in ("list", f"update {added} --peer-urls=http://127.0.0.1:2580", f"remove {added}"):
+            member(arguments)
+
+    def test_options_lists_the_global_flags(self):
+        self.assertIn("--dial-timeout", self.call("./etcdctl options"))
 
     def test_status_commands_print_what_etcd_36_prints(self):
         self.serve(ETCD)

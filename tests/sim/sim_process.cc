@@ -92,9 +92,14 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
   // The hub adds up to a tenth, drawn in the order of its streams' addresses. Serve() gives it whole seconds,
   // so the interval is always 5 s and a seed repeats.
   watch.progress_interval = std::chrono::milliseconds(4500);
-  kv::MemberIdentity identity{.cluster_id = 1, .member_id = id.value(), .raft_term = [this] {
-                                return replica_ == nullptr ? 0 : replica_->core().term().value();
-                              }};
+  kv::MemberIdentity identity{
+      .cluster_id = 1,
+      .member_id = id.value(),
+      .raft_term = [this] { return replica_ == nullptr ? 0 : replica_->core().term().value(); },
+      .leader_id =
+          [this] {
+            return replica_ == nullptr ? 0 : replica_->core().leader().value_or(raft::NodeId{}).value();
+          }};
   hub_ = kv::Hub::Create(database_->reader(), std::move(identity), watch);
   database_->SetFeed(hub_.get());
 }

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "kv/model/etcd_version.h"
 
 namespace cairn::ctl {
 namespace {
@@ -18,8 +19,9 @@ constexpr Usage kVersionUsage = {
 
 absl::Status RunVersion(CommandContext& context, const Arguments& /*arguments*/) {
   if (!context.options().has_etcd_name()) return context.Write(VersionText());
-  return context.Write(fmt::format("{0} version: {1}.0\nAPI version: {1}\n",
-                                   kv::ClientName(context.options().program), kv::kEtcdApiVersion));
+  return context.Write(fmt::format("{} version: {}\nAPI version: {}\n",
+                                   kv::ClientName(context.options().program), kv::kEtcdVersion,
+                                   kv::kEtcdApiVersion));
 }
 
 }  // namespace

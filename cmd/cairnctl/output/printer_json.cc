@@ -41,13 +41,16 @@ std::string VersionsJson(const std::optional<CairnVersions>& versions) {
 }
 
 // Scripts pass these IDs to `member remove`; jq would round them as numbers.
-std::string MembersWithHexIds(const pb::MemberListResponse& response) {
+std::string MembersWithHexIds(const google::protobuf::Message& response) {
   auto json = ParseJson<nlohmann::ordered_json>(GoJson(response));
-  json["header"]["cluster_id"] = fmt::format("{:x}", response.header().cluster_id());
-  json["header"]["member_id"] = fmt::format("{:x}", response.header().member_id());
-  std::size_t index = 0;
-  for (const pb::Member& member : response.members())
-    json["members"][index++]["ID"] = fmt::format("{:x}", member.id());
+  const auto to_hex = [](nlohmann::ordered_json& object, const char* name) {
+    if (object.contains(name)) object[name] = fmt::format("{:x}", object[name].get<std::uint64_t>());
+  };
+  for (const char* name : {"cluster_id", "member_id", "leader_id"}) to_hex(json["header"], name);
+  if (json.contains("member")) to_hex(json["member"], "ID");
+  if (json.contains("members")) {
+    for (nlohmann::ordered_json& member : json["members"]) to_hex(member, "ID");
+  }
   return DumpJson(json) + "\n";
 }
 
@@ -67,7 +70,7 @@ class JsonPrinter : public Printer {
     return Line(response);
   }
   std::string MemberChange(std::string_view, const google::protobuf::Message& response) const override {
-    return Line(response);
+    return hex_ids_ ? MembersWithHexIds(response) : Line(response);
   }
   std::string Alarms(const pb::AlarmResponse& response) const override { return Line(response); }
   std::string MoveLeader(std::uint64_t, std::uint64_t,

@@ -12,6 +12,7 @@
 #include "kv/api/admin/status_page.h"
 #include "kv/api/port/http/gzip.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/model/etcd_version.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
@@ -113,11 +114,9 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   respond(MetricsResponse(request, MetricsText(backend_, port_)));
 }
 
-HttpResponse HttpRoutes::Version() const {
-  const std::string& version = backend_.options.etcd_version;
-  return JsonResponse({{"etcdserver", version},
-                       {"etcdcluster", version.substr(0, version.rfind('.')) + ".0"},
-                       {"storage", version}});
+HttpResponse HttpRoutes::Version() {
+  return JsonResponse(
+      {{"etcdserver", kEtcdVersion}, {"etcdcluster", kEtcdVersion}, {"storage", kEtcdVersion}});
 }
 
 HttpResponse HttpRoutes::HealthResponse(const std::string& reason) {

@@ -30,7 +30,7 @@ class HttpRoutes {
  private:
   void Health(const HttpRequest& request, HttpServer::Respond respond);
   void Checks(const HttpRequest& request, std::vector<std::string> names, HttpServer::Respond respond);
-  [[nodiscard]] HttpResponse Version() const;
+  [[nodiscard]] static HttpResponse Version();
   [[nodiscard]] HttpResponse HealthResponse(const std::string& reason);
   [[nodiscard]] std::string ReadOneKey() const;  // Returns the error text; empty on success.
   [[nodiscard]] std::string RunCheck(const std::string& name) const;

@@ -11,6 +11,7 @@
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/admin/process_stats.h"
 #include "kv/api/services/space_check.h"
+#include "kv/model/etcd_version.h"
 #include "raft/log/full_disk.h"
 
 namespace cairn::kv::api {
@@ -25,8 +26,6 @@ std::vector<double> Exponential(double first, double factor, int count) {
   for (int i = 0; i < count; ++i, first *= factor) bounds.push_back(first);
   return bounds;
 }
-
-std::string MajorMinor(const std::string& version) { return version.substr(0, version.rfind('.')); }
 
 // Whether a call takes long on a healthy member: it waits for other clients or members, scans the store, or
 // hashes a password. etcd's alert on slow calls covers every `unary` method but Defragment. It is silent on
@@ -168,7 +167,6 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   const raft::ReplicaMetrics& replica =
       backend.deps.metrics.replica != nullptr ? *backend.deps.metrics.replica : kNothing;
   const std::string self = Hex(backend.deps.identity.member_id);
-  const std::string& version = backend.options.etcd_version;
   const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
 
   out.Gauge("etcd_server_has_leader", "1 if a leader is known.", raft.leader ? 1 : 0);
@@ -178,10 +176,10 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
               raft.leader_changes);
   out.Gauge("etcd_server_id", "Always 1; the label has this member's ID.", 1, {{"server_id", self}});
   out.Gauge("etcd_server_version", "The version of etcd's API that is served.", 1,
-            {{"server_version", version}});
+            {{"server_version", std::string(kEtcdVersion)}});
   out.Gauge("cairn_cluster_version", "The cluster version in force.", backend.deps.cluster.version());
   out.Gauge("etcd_cluster_version", "The version that all members have.", 1,
-            {{"cluster_version", MajorMinor(version)}});
+            {{"cluster_version", std::string(kEtcdApiVersion)}});
   out.Gauge("etcd_server_proposals_committed_total", "Raft's commit index.",
             static_cast<double>(raft.commit.value()));
   out.Gauge("etcd_server_proposals_applied_total", "Raft's applied index.",

@@ -54,7 +54,8 @@ struct Backend {
     return {.cluster_id = deps.identity.cluster_id,
             .member_id = deps.identity.member_id,
             .revision = revision.value(),
-            .raft_term = deps.identity.raft_term()};
+            .raft_term = deps.identity.raft_term(),
+            .leader_id = deps.identity.leader_id()};
   }
 
   [[nodiscard]] bool IsLearner() const { return deps.cluster.is_learner && deps.cluster.is_learner(); }

@@ -95,7 +95,7 @@ struct ApiDependencies {
   raft::Group& group;
   Reader& reader;
   Hub& hub;
-  MemberIdentity identity;  // For response headers; raft_term() is called for each.
+  MemberIdentity identity;  // For response headers; its functions are called for each.
   std::function<std::shared_ptr<const Members>()> members;
   std::function<std::shared_ptr<const Alarms>()> alarms;
   const CorruptionState* corruption_state = nullptr;  // Null: the data is assumed intact.

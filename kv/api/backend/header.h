@@ -14,6 +14,7 @@ void FillHeader(const Backend& backend, Revision revision, Response& response) {
   header.set_member_id(fields.member_id);
   header.set_revision(fields.revision);
   header.set_raft_term(fields.raft_term);
+  header.set_leader_id(fields.leader_id);
 }
 
 }  // namespace cairn::kv::api

@@ -51,8 +51,7 @@ struct ApiOptions {
   std::vector<std::string> http_origins = {};
   bool gateway = true;  // Enables the JSON gateway.
 
-  std::string etcd_version = "3.6.0";  // Reported by Status and /version: three integers, no suffix.
-  std::string build_version = "0";     // For the metric cairn_build_info.
+  std::string build_version = "0";  // For the metric cairn_build_info.
   std::string build_commit = "unknown";
 
   std::size_t max_request_bytes = 1536 << 10;  // Limit of an encoded proposal.

@@ -9,8 +9,8 @@ namespace {
 // Smaller pieces are copied, since their owners may be much larger.
 constexpr std::size_t kCopyBelow = 2048;
 
-// Four fields of at most 1 + 10 bytes, and a tag and a length of one byte each.
-constexpr std::size_t kMaxHeaderBytes = 2 + 4 * 11;
+// Five fields of at most 1 + 10 bytes, and a tag and a length of one byte each.
+constexpr std::size_t kMaxHeaderBytes = 2 + 5 * 11;
 static_assert(kMaxHeaderBytes - 2 < 128, "the header's length must fit a one-byte varint");
 
 class HeaderBytes {
@@ -21,6 +21,7 @@ class HeaderBytes {
     Put(2, header.member_id);
     Put(3, static_cast<std::uint64_t>(header.revision));
     Put(4, header.raft_term);
+    Put(5, header.leader_id);
     bytes_[1] = static_cast<char>(size_ - 2);
   }
   [[nodiscard]] std::string_view view() const { return {bytes_.data(), size_}; }

@@ -20,6 +20,7 @@ struct HeaderFields {
   std::uint64_t member_id = 0;
   std::int64_t revision = 0;
   std::uint64_t raft_term = 0;
+  std::uint64_t leader_id = 0;
 };
 
 // Encodes the header as field 1 of a response.

@@ -16,6 +16,7 @@
 #include "kv/api/services/space_check.h"
 #include "kv/auth/tokens.h"
 #include "kv/model/errors.h"
+#include "kv/model/etcd_version.h"
 #include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
@@ -26,6 +27,14 @@ template <class Response>
 absl::Status RespondEmpty(UnaryCall& call) {
   Response response;
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
+  return call.Respond(response);
+}
+
+// The replica completes a transfer before it publishes the new leader, so the header could name the old one.
+absl::Status RespondMoved(UnaryCall& call, raft::NodeId leader) {
+  etcdserverpb::MoveLeaderResponse response;
+  FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
+  response.mutable_header()->set_leader_id(leader.value());
   return call.Respond(response);
 }
 
@@ -55,14 +64,15 @@ etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
   const Reader::Sizes sizes = backend.deps.reader.sizes();
   etcdserverpb::StatusResponse response;
   FillHeader(backend, backend.deps.reader.current_revision(), response);
-  response.set_version(backend.options.etcd_version);
-  response.set_storageversion(backend.options.etcd_version);
+  response.set_version(std::string(kEtcdVersion));
+  response.set_storageversion(std::string(kEtcdVersion));
   // Clients divide by dbSize and alert if dbSizeInUse exceeds it.
   const std::uint64_t allocated = std::max<std::uint64_t>({sizes.allocated, sizes.in_use, 1});
   response.set_dbsize(static_cast<std::int64_t>(allocated));
   response.set_dbsizeinuse(static_cast<std::int64_t>(std::max<std::uint64_t>(sizes.in_use, 1)));
   response.set_dbsizequota(ReportedQuota(backend));
   response.set_leader(raft.leader ? raft.leader->value() : 0);
+  response.mutable_header()->set_leader_id(response.leader());  // The two agree, even during an election.
   // The replica learns that an entry is applied only after its response has left.
   const auto& digest = backend.deps.maintenance.digest;
   const std::optional<StateDigest> latest = digest ? digest(raft::Index{0}) : std::nullopt;
@@ -193,12 +203,12 @@ Task ServeMoveLeader(UnaryCall& call) {
   const raft::NodeId target{request->targetid()};
   if (!raft.is_leader()) co_return errors::NotLeader();
   if (!raft.config.IsVoter(target)) co_return errors::BadLeaderTransferee();
-  if (target == raft.self) co_return RespondEmpty<etcdserverpb::MoveLeaderResponse>(call);
+  if (target == raft.self) co_return RespondMoved(call, target);
 
   call.backend().deps.group.TransferLeadership(
       target, [&call](absl::Status status) { call.waiter().Wake(std::move(status)); });
   const absl::Status moved = co_await call.waiter().Wait().IgnoreCancellation();
-  if (moved.ok()) co_return RespondEmpty<etcdserverpb::MoveLeaderResponse>(call);
+  if (moved.ok()) co_return RespondMoved(call, target);
   if (raft::RaftErrorOf(moved) == raft::RaftError::kStopped) co_return moved;
   if (raft::RaftErrorOf(moved)) co_return TransferTookTooLong();
   // The transfer never started: leadership or the target's vote was lost after the checks above.
@@ -227,10 +237,9 @@ Task ServeDowngrade(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::DowngradeRequest>());
   if (request->action() == etcdserverpb::DowngradeRequest::CANCEL) {
     const Backend& backend = call.backend();
-    const std::string& version = backend.options.etcd_version;
     etcdserverpb::DowngradeResponse response;
     FillHeader(backend, backend.deps.reader.current_revision(), response);
-    response.set_version(version.substr(0, version.rfind('.')));
+    response.set_version(std::string(kEtcdApiVersion));
     return call.Respond(response);
   }
   if (request->action() != etcdserverpb::DowngradeRequest::VALIDATE &&

@@ -116,7 +116,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   GroupStatus published ABSL_GUARDED_BY(mutex);
   // Lock-free copies of fields of `published`.
   std::atomic<Term> published_term;
-  std::atomic<bool> published_has_leader{false};
+  std::atomic<NodeId> published_leader{NodeId{}};  // 0, which is no member's ID, while there is none.
 
   // Start() passes these to the replica before it starts the thread.
   RestoredState restored;
@@ -128,7 +128,6 @@ struct ReplicaRuntime::State final : TurnRunner {
   ReplicaEvents* events = nullptr;
   std::optional<NodeClock::Time> stop_by;
   EntryId reported_flush;
-  std::optional<NodeId> published_leader;
   std::uint64_t published_log_changes = 0;
 
   Thread thread;
@@ -215,13 +214,14 @@ void ReplicaRuntime::State::Tick() {
 
 void ReplicaRuntime::State::Publish(Publishing when) {
   const Core& core = replica->core();
+  const NodeId leader = core.leader().value_or(NodeId{});
   if (when == Publishing::kOnChange && core.term() == published_term.load(std::memory_order_relaxed) &&
-      core.leader() == published_leader && replica->log_changes() == published_log_changes)
+      leader == published_leader.load(std::memory_order_relaxed) &&
+      replica->log_changes() == published_log_changes)
     return;
   published_log_changes = replica->log_changes();
   published_term.store(core.term(), std::memory_order_relaxed);
-  published_leader = core.leader();
-  published_has_leader.store(published_leader.has_value(), std::memory_order_relaxed);
+  published_leader.store(leader, std::memory_order_relaxed);
   GroupStatus status = replica->Describe();
   metrics.is_learner.store(status.config.IsLearner(status.self) ? 1 : 0, std::memory_order_relaxed);
   const absl::MutexLock lock(&mutex);
@@ -342,9 +342,12 @@ void ReplicaRuntime::PeersChanged() { state_->inbox.Add(event::PeersChanged{}); 
 
 Term ReplicaRuntime::term() const { return state_->published_term.load(std::memory_order_relaxed); }
 
-bool ReplicaRuntime::has_leader() const {
-  return state_->published_has_leader.load(std::memory_order_relaxed);
+std::optional<NodeId> ReplicaRuntime::leader() const {
+  const NodeId leader = state_->published_leader.load(std::memory_order_relaxed);
+  return leader == NodeId{} ? std::nullopt : std::optional(leader);
 }
+
+bool ReplicaRuntime::has_leader() const { return leader().has_value(); }
 
 GroupStatus ReplicaRuntime::status() const {
   GroupStatus status;

@@ -63,8 +63,9 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
   // As Core::CommittedEntries(); empty after Stop(). `done` is called once and must not block.
   void ReadCommitted(Index from, std::size_t max_bytes, absl::AnyInvocable<void(std::vector<Entry>)> done);
 
-  // The term of status(). Lock-free.
+  // The term and the leader of status(). Lock-free.
   [[nodiscard]] Term term() const;
+  [[nodiscard]] std::optional<NodeId> leader() const;
 
   // Group.
   void Propose(Payload command, ProposeDone done) override;

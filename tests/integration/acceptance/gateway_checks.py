@@ -466,7 +466,7 @@ def _(t):
 @check("headers name cluster, member, revision and term, as strings", "gateway")
 def _(t):
     header = t.answer("/v3/kv/range", {"key": encoded(t.key("a"))})["header"]
-    equal(set(header), {"cluster_id", "member_id", "revision", "raft_term"})
+    equal(set(header), {"cluster_id", "member_id", "revision", "raft_term"} | t.difference("later fields of a header"))
     true(all(isinstance(value, str) and int(value) > 0 for value in header.values()), f"{header}")
 
 

@@ -24,7 +24,7 @@ NOT_YET = {
     "cairn": {},
 }
 
-# Where the two differ on purpose: cairn follows etcd 3.6, and Debian's etcd is 3.4. What a check is to see at each, and why.
+# Where the two differ on purpose: cairn follows etcd 3.7, and Debian's etcd is 3.4. What a check is to see at each, and why.
 DIFFERENCES = {
     # Two members can be brought in at once; etcd 3.6 has a flag for that.
     "several learners": {"etcd": False, "cairn": True},
@@ -37,6 +37,8 @@ DIFFERENCES = {
     "a cancelled Lock keeps its key under auth": {"etcd": True, "cairn": False},
     # The gateway of 3.6 has a newer table from gRPC's codes to HTTP's.
     "HTTP status of FailedPrecondition": {"etcd": 412, "cairn": 400},
+    # etcd has leader_id from 3.8 on.
+    "later fields of a header": {"etcd": set(), "cairn": {"leader_id"}},
     # Gone from etcd since 3.4; cairn answers there, for the client that Debian 12 has goes nowhere else by default.
     "POST below /v3alpha": {"etcd": 404, "cairn": 200},
 }

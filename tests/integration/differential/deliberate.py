@@ -1,6 +1,6 @@
 """The differences that are meant. There is no other place: what is not listed here is a bug of one of the two.
 
-The reference is etcd 3.4, the other is held to etcd 3.6 (docs/from-etcd/compatibility.md), so most of these are changes of etcd.
+The reference is etcd 3.4, the other is held to etcd 3.7 (docs/from-etcd/compatibility.md), so most of these are changes of etcd.
 """
 
 import dataclasses

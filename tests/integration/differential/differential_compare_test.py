@@ -41,7 +41,7 @@ STEPS = [
     ("put", "Put", {"key": b"z"}, {}),
 ]
 OPERATIONS = [Operation(i, kind, method, request, **more) for i, (kind, method, request, more) in enumerate(STEPS)]
-BY_NATURE = {"cluster_id", "member_id", "raft_term"}
+BY_NATURE = {"cluster_id", "member_id", "raft_term", "leader_id"}
 
 
 class Once:

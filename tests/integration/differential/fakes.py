@@ -85,6 +85,7 @@ class FakeServer:
 
     def _with_header(self, message):
         message.header.cluster_id = message.header.member_id = message.header.raft_term = self._member
+        message.header.leader_id = self._member
         message.header.revision = self._revision
         return message
 

@@ -9,8 +9,9 @@ from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
 _FIELD = descriptor_pb2.FieldDescriptorProto
 
-# Message: (field, number, type). All are of etcd 3.4.
+# Message: (field, number, type). All are of etcd 3.4, except leader_id, which is of 3.8.
 _NEWER_FIELDS = {
+    "ResponseHeader": (("leader_id", 5, _FIELD.TYPE_UINT64),),
     "WatchCreateRequest": (("watch_id", 7, _FIELD.TYPE_INT64), ("fragment", 8, _FIELD.TYPE_BOOL)),
     "WatchResponse": (("fragment", 7, _FIELD.TYPE_BOOL),),
 }

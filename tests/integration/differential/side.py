@@ -114,3 +114,4 @@ def _hide_member(header):
     for name in ("cluster_id", "member_id", "raft_term"):
         if getattr(header, name):
             setattr(header, name, 1)
+    header.ClearField("leader_id")  # The reference predates it; response_header_test.py checks it.

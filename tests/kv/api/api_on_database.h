@@ -39,7 +39,8 @@ class ApiOnDatabase : public testing::Test {
     members.members[0].id = raft::NodeId{1};
     test::InitializeAt(kSupportedClusterVersion, store_directory_, members);
     database_ = KvDatabase::OpenInMemory(store_directory_, {}, members).value();
-    const MemberIdentity identity = {.cluster_id = 9, .member_id = 1, .raft_term = [] { return 1; }};
+    const MemberIdentity identity = {
+        .cluster_id = 9, .member_id = 1, .raft_term = [] { return 1; }, .leader_id = [] { return 2; }};
     hub_ = Hub::Create(database_->reader(), identity, {});
     database_->SetFeed(hub_.get());
     group_ = std::make_unique<FakeGroup>([this](const Payload& command) { return Apply(command); });

@@ -56,24 +56,28 @@ class ApiTest : public testing::Test {
   }
 
   [[nodiscard]] ApiDependencies Dependencies() {
-    return {.group = group_,
-            .reader = store_,
-            .hub = hub_,
-            .identity = {.cluster_id = kClusterId, .member_id = kMemberId, .raft_term = [] { return kTerm; }},
-            .members = [this] { return members_; },
-            .alarms = [this] { return alarms_; },
-            .backend_quota = quota_,
-            .cluster = {.changes = &member_changes_,
-                        .genesis = [] { return std::string("genesis"); },
-                        .is_learner = [this] { return is_learner_.load(); },
-                        .confirm_start = confirm_start_},
-            .maintenance = {.when_compacted = when_compacted_,
-                            .open_snapshot = open_snapshot_,
-                            .defragment = defragment_,
-                            .disk_free = [] { return 1000; }},
-            .metrics = {.lease_counts = &lease_counts_, .replica = &replica_metrics_, .transport = [this] {
-                          return transport_stats_;
-                        }}};
+    return {
+        .group = group_,
+        .reader = store_,
+        .hub = hub_,
+        .identity = {.cluster_id = kClusterId,
+                     .member_id = kMemberId,
+                     .raft_term = [] { return kTerm; },
+                     .leader_id = [this] { return group_.status().leader.value_or(raft::NodeId{}).value(); }},
+        .members = [this] { return members_; },
+        .alarms = [this] { return alarms_; },
+        .backend_quota = quota_,
+        .cluster = {.changes = &member_changes_,
+                    .genesis = [] { return std::string("genesis"); },
+                    .is_learner = [this] { return is_learner_.load(); },
+                    .confirm_start = confirm_start_},
+        .maintenance = {.when_compacted = when_compacted_,
+                        .open_snapshot = open_snapshot_,
+                        .defragment = defragment_,
+                        .disk_free = [] { return 1000; }},
+        .metrics = {.lease_counts = &lease_counts_, .replica = &replica_metrics_, .transport = [this] {
+                      return transport_stats_;
+                    }}};
   }
 
   // Once per test, after options_ is as the test wants it.
@@ -138,10 +142,11 @@ class ApiTest : public testing::Test {
     return kv_->Range(&context, request, response != nullptr ? response : &ignored);
   }
 
-  static void ExpectHeader(const etcdserverpb::ResponseHeader& header, std::int64_t revision) {
+  void ExpectHeader(const etcdserverpb::ResponseHeader& header, std::int64_t revision) const {
     EXPECT_EQ(header.cluster_id(), kClusterId);
     EXPECT_EQ(header.member_id(), kMemberId);
     EXPECT_EQ(header.raft_term(), kTerm);
+    EXPECT_EQ(raft::NodeId{header.leader_id()}, group_.status().leader.value_or(raft::NodeId{}));
     EXPECT_EQ(header.revision(), revision);
   }
 

@@ -56,7 +56,10 @@ class TestClient {
 };
 
 inline MemberIdentity TestIdentity() {
-  return {.cluster_id = 77, .member_id = 11, .raft_term = [] { return std::uint64_t{3}; }};
+  return {.cluster_id = 77,
+          .member_id = 11,
+          .raft_term = [] { return std::uint64_t{3}; },
+          .leader_id = [] { return std::uint64_t{12}; }};
 }
 
 }  // namespace cairn::kv

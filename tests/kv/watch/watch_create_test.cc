@@ -22,6 +22,7 @@ TEST_F(WatchCreate, HeaderIdentifiesTheMember) {
   EXPECT_EQ(response.header().cluster_id(), 77U);
   EXPECT_EQ(response.header().member_id(), 11U);
   EXPECT_EQ(response.header().raft_term(), 3U);
+  EXPECT_EQ(response.header().leader_id(), 12U);
   EXPECT_EQ(response.header().revision(), 1);
 }
 

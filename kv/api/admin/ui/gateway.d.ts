@@ -6,7 +6,7 @@ type Base64 = string;
 type Integers<Names extends string> = Partial<Record<Names, Int64>>;
 type Doubles<Names extends string> = Partial<Record<Names, number>>;
 
-interface Header {cluster_id: Int64; member_id: Int64; revision: Int64; raft_term?: Int64}
+interface Header {cluster_id: Int64; member_id: Int64; revision: Int64; raft_term?: Int64; leader_id?: Int64}
 interface KeyValue {key: Base64; value?: Base64; mod_revision: Int64; create_revision?: Int64; version?: Int64; lease?: Int64}
 interface Change {kv: KeyValue; unix_ms?: Int64; user?: Base64; lease_expiry?: boolean}
 interface Permission {permType?: "WRITE" | "READWRITE"; key?: Base64; range_end?: Base64}

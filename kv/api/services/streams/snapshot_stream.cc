@@ -12,10 +12,12 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/services/streams/streams.h"
 #include "kv/model/errors.h"
+#include "kv/model/etcd_version.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -213,7 +215,9 @@ class SnapshotStream final : public StreamDriver, private Completion {
     }
     call_.TrackChunk();
     etcdserverpb::SnapshotResponse message;
-    message.set_version(call_.backend().options.etcd_version);
+    // The header has no revision, since the store's may differ from the snapshot's.
+    FillHeader(call_.backend(), Revision{0}, message);
+    message.set_version(std::string(kEtcdVersion));
     message.set_blob(current_.bytes.substr(sent_, kBlobBytes));
     sent_ += message.blob().size();
     if (current_.last) return call_.WriteAndFinish(EncodeMessage(message));

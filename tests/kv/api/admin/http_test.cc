@@ -19,7 +19,7 @@ TEST_F(Http, VersionIsThreeIntegers) {
   Start();
   const std::string http_response = HttpGet(port_, "/version");
   EXPECT_EQ(StatusOf(http_response), 200);
-  EXPECT_EQ(BodyOf(http_response), R"({"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"})");
+  EXPECT_EQ(BodyOf(http_response), R"({"etcdserver":"3.7.0","etcdcluster":"3.7.0","storage":"3.7.0"})");
   EXPECT_NE(http_response.find("Content-Type: application/json\r\n"), std::string::npos);
 }
 

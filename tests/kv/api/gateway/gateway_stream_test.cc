@@ -27,8 +27,9 @@ class GatewayStream : public ApiOnDatabase {
         fmt::format("POST {} HTTP/{}\r\nContent-Length: {}\r\n\r\n{}", path, version, body.size(), body));
   }
   static std::string Header(std::int64_t revision) {
-    return fmt::format(R"("header":{{"cluster_id":"9","member_id":"1","revision":"{}","raft_term":"1"}})",
-                       revision);
+    return fmt::format(
+        R"("header":{{"cluster_id":"9","member_id":"1","revision":"{}","raft_term":"1","leader_id":"2"}})",
+        revision);
   }
   // A line as a chunk of its own.
   static std::string Chunk(const std::string& line) {
@@ -138,7 +139,7 @@ TEST_F(GatewayStream, AConnectionServesAnotherRequestAfterAStream) {
   Send(client, "/v3/lease/keepalive", R"({"ID":"77"})");
   client.ReadUntil("0\r\n\r\n");
   Send(client, "/v3/kv/range", R"({"key":"Zm9v"})");
-  EXPECT_TRUE(client.ReadUntil("raft_term\":\"1\"}}").ends_with("{" + Header(1) + "}") ||
+  EXPECT_TRUE(client.ReadUntil("leader_id\":\"2\"}}").ends_with("{" + Header(1) + "}") ||
               client.ReadUntil(Header(1) + "}").ends_with("{" + Header(1) + "}"));
 }
 

@@ -19,8 +19,9 @@ namespace {
 
 // The header of every response here, except for the revision.
 std::string Header(int revision) {
-  return fmt::format(R"("header":{{"cluster_id":"9","member_id":"1","revision":"{}","raft_term":"1"}})",
-                     revision);
+  return fmt::format(
+      R"("header":{{"cluster_id":"9","member_id":"1","revision":"{}","raft_term":"1","leader_id":"2"}})",
+      revision);
 }
 
 class GatewayTest : public ApiOnDatabase {
@@ -132,7 +133,7 @@ TEST_F(GatewayTest, ServesMemberListAndStatus) {
   const std::string list = Post("/v3/cluster/member/list", "");
   EXPECT_NE(list.find(R"("members":[{"ID":"1")"), std::string::npos) << list;
   const std::string status = Post("/v3/maintenance/status", "{}");
-  EXPECT_NE(status.find(R"("version":"3.6.0")"), std::string::npos) << status;
+  EXPECT_NE(status.find(R"("version":"3.7.0")"), std::string::npos) << status;
   EXPECT_NE(status.find(R"("raftTerm":")"), std::string::npos) << status;
   ASSERT_TRUE(Put("k", "v").ok());
   const std::string hash = Post("/v3/maintenance/hash", "{}");  // 32 bits: a number.

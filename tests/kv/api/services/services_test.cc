@@ -73,8 +73,8 @@ TEST_F(Services, StatusReportsRaftState) {
   grpc::ClientContext context;
   ASSERT_TRUE(maintenance_->Status(&context, {}, &response).ok());
   ExpectHeader(response.header(), 1);
-  EXPECT_EQ(response.version(), "3.6.0");
-  EXPECT_EQ(response.storageversion(), "3.6.0");
+  EXPECT_EQ(response.version(), "3.7.0");
+  EXPECT_EQ(response.storageversion(), "3.7.0");
   EXPECT_EQ(response.leader(), kMemberId);
   EXPECT_EQ(response.raftindex(), 40U);
   EXPECT_EQ(response.raftappliedindex(), 39U);
@@ -133,6 +133,7 @@ TEST_F(Services, MoveLeaderAsksRaft) {
   ASSERT_TRUE(maintenance_->MoveLeader(&context, request, &response).ok());
   ASSERT_EQ(group_.transfers().size(), 1U);
   EXPECT_EQ(group_.transfers()[0], raft::NodeId{0xb2});
+  EXPECT_EQ(response.header().leader_id(), 0xb2U) << "the group's status still names the old leader";
 }
 
 TEST_F(Services, MoveLeaderChecksLeaderAndTarget) {
@@ -244,7 +245,7 @@ TEST_F(Services, NoDowngradeIsPossibleAndNoneIsRunning) {
     }
   }
   ASSERT_TRUE(ask(DowngradeRequest::CANCEL, "").ok());
-  EXPECT_EQ(response.version(), "3.6");
+  EXPECT_EQ(response.version(), "3.7");
   ExpectHeader(response.header(), 1);
   ExpectStatus(ask(static_cast<DowngradeRequest::DowngradeAction>(9), ""), grpc::StatusCode::UNKNOWN,
                "etcdserver: unknown method");

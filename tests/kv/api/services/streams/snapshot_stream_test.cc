@@ -175,7 +175,8 @@ TEST_F(SnapshotsOfADatabase, HoldTheStateInBlobsWithTheirDigestLast) {
     left -= parts[i].blob().size();
     EXPECT_EQ(parts[i].remaining_bytes(), left);
     EXPECT_LE(parts[i].blob().size(), 32U << 10);
-    EXPECT_EQ(parts[i].version(), "3.6.0");
+    EXPECT_EQ(parts[i].version(), "3.7.0");
+    EXPECT_EQ(parts[i].header().leader_id(), 2U);
     digest.Add(parts[i].blob());
     whole += parts[i].blob();
   }
