@@ -19,6 +19,10 @@ using namespace cairn::kv::client;
 using recipes::Must;
 using Clock = std::chrono::steady_clock;
 
+double MillisecondsSince(Clock::time_point start) {
+  return std::chrono::duration<double, std::milli>(Clock::now() - start).count();
+}
+
 void Fill(Client& client, int keys) {
   GuardedWrite write;
   for (int i = 1; i <= keys; ++i) {
@@ -32,7 +36,7 @@ void LoadCache(Client& client, int keys) {
   Must(client.Get("connect"));
   const auto start = Clock::now();
   const auto cache = Must(Cache::Open(client, "cache/"));
-  fmt::print("{:.1f}\n", (Clock::now() - start) / 1.0ms);
+  fmt::print("{:.1f}\n", MillisecondsSince(start));
   CAIRN_ASSERT(std::cmp_equal(cache->size(), keys), "{} keys", cache->size());
 }
 
@@ -56,12 +60,12 @@ void Contend(const std::vector<Endpoint>& endpoints, std::size_t threads, std::s
         Client& client = *std::next(clients.begin(), static_cast<std::ptrdiff_t>(i % client_count));
         for (auto began = Clock::now(); began < start + 10s; began = Clock::now()) {
           Must(Transact(client, {"n"}, increment, {.timeout = 60s}));
-          times[i].push_back((Clock::now() - began) / 1.0ms);
+          times[i].push_back(MillisecondsSince(began));
         }
       });
     }
   }
-  const double seconds = (Clock::now() - start) / 1.0s;
+  const double seconds = MillisecondsSince(start) / 1000;
   std::vector<double> all;
   for (const std::vector<double>& own : times) all.append_range(own);
   CAIRN_ASSERT(Must(clients.front().Get("n")) == std::to_string(all.size()), "{} increments", all.size());
