@@ -133,7 +133,7 @@ MASKS = [
     (re.compile(rb'"ttl":\d+'), b'"ttl":T'),
     (re.compile(rb'"TTL" : \d+\n"GrantedTTL"'), b'"TTL" : T\n"GrantedTTL"'),
     # The set of fields grows with the API; etcdctl 3.4 prints those of 3.4.
-    (re.compile(rb',"(storageVersion|dbSizeQuota|downgradeInfo|hash_revision|leader_id)":("[^"]*"|\d+|\{[^}]*\})'), b''),
+    (re.compile(rb',"(storageVersion|dbSizeQuota|downgradeInfo|hash_revision)":("[^"]*"|\d+|\{[^}]*\})'), b''),
 ]
 
 
@@ -144,7 +144,16 @@ def as_etcdctl_34(output):
     return output.replace(b"error reading watch request", b"Error reading watch request")
 
 
+def without_leader_id(output):
+    """etcdctl has this field of a header from 3.8 on. In protobuf it is field 5, after the IDs, the revision and the term."""
+    varint = rb"[\x80-\xff]*[\x00-\x7f]"
+    header = rb"\n[\x00-\x7f](\x08%b\x10%b(?:\x18%b)?\x20%b)\x28%b" % ((varint,) * 5)
+    output = re.sub(header, lambda m: b"\n" + bytes([len(m[1])]) + m[1], output)
+    return re.sub(rb',"leader_id":\d+', b"", output)
+
+
 def normalised(tool, output, status=False):
+    output = without_leader_id(output)
     if tool.name == "etcdctl":
         output = as_etcdctl_34(output)
     output = output.replace(tool.prefix.encode(), b"@").replace(tool.shared.encode(), b"@").replace(f'for "{tool.name}"'.encode(), b'for "THE TOOL"')
@@ -557,7 +566,8 @@ def change_members(reference, tested):
 
             def ask(*arguments):
                 code, out, err = tool.run(["member", *arguments, "-w", form])
-                seen.append((arguments[0], code, out.decode().replace(before, "BEFORE").replace(after, "AFTER"), error_lines(tool, err)))
+                shown = without_leader_id(out).decode().replace(before, "BEFORE").replace(after, "AFTER")
+                seen.append((arguments[0], code, shown, error_lines(tool, err)))
 
             ask("add", "new", "--learner", f"--peer-urls={before}")
             members = json.loads(tool.run(["member", "list", "-w", "json"])[1])["members"]

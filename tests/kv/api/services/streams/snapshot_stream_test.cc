@@ -196,7 +196,10 @@ TEST_F(SnapshotsOfADatabase, ComeThroughTheJsonGateway) {
   RawClient client(server_->ports().at(0));
   client.Send("POST /v3/maintenance/snapshot HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}");
   const std::string seen = client.ReadUntil("\r\n0\r\n\r\n");
-  EXPECT_NE(seen.find(R"({"result":{"remaining_bytes":")"), std::string::npos) << seen.substr(0, 500);
+  EXPECT_NE(seen.find(R"({"result":{"header":{"cluster_id":"9","member_id":"1","raft_term":"1",)"
+                      R"("leader_id":"2"},"remaining_bytes":")"),
+            std::string::npos)
+      << seen.substr(0, 500);
   EXPECT_NE(seen.find(R"("blob":"AAAAAAAAAAAEAAAAAAAAAO3aDO)"), std::string::npos) << "a bbolt meta page";
   EXPECT_EQ(seen.find("error"), std::string::npos);
 }
