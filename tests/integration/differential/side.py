@@ -22,6 +22,7 @@ class Side:
         self.call_seconds = 0.0  # Of the last call.
         self._stuck_seconds = 0.0  # Of all calls that met a server which stood still.
         self._names = {}  # Id that the server chose: the one that is compared.
+        self._kept_alive = {}  # Id: when.
         self._expiries = {}  # Id: (when, by our clock, and how long the call took that made it so).
         self._stuck_before = {}  # Id: _stuck_seconds at that moment.
         self._loses_deletes = False
@@ -52,6 +53,7 @@ class Side:
         for message in answer.messages:
             if message.TTL > 0:
                 self._renewed(message)
+                self._kept_alive[message.ID] = time.monotonic()
         return answer
 
     # --- leases ---
@@ -75,7 +77,9 @@ class Side:
 
     def in_order_of_expiry(self, leases):
         """Whether it is, but for a second of which nobody can say who was first."""
-        known = [self._expiries[lease.ID] for lease in leases if lease.ID in self._expiries]
+        # cairn orders by the logged deadlines, and logs a renewal after its response (docs/internals/leases.md).
+        unlogged = {lease for lease, when in self._kept_alive.items() if time.monotonic() - when < 1 + self.ttl_tolerance(lease)}
+        known = [self._expiries[lease.ID] for lease in leases if lease.ID in self._expiries.keys() - unlogged]
         return all(first - first_took - 1 <= second + second_took for (first, first_took), (second, second_took) in zip(known, known[1:]))
 
     # --- watches ---
