@@ -224,7 +224,6 @@ absl::StatusOr<std::int64_t> QueuePlace::WaitForFront(
   pb::RangeRequest& before = *txn.add_success()->mutable_request_range();
   before = FirstOf(queue_, pb::RangeRequest::DESCEND);
   before.set_max_create_revision(created_ - 1);
-  before.set_keys_only(true);
   pb::RangeRequest& mine = *txn.add_success()->mutable_request_range();
   mine.set_key(key_);
   mine.set_keys_only(true);

@@ -91,6 +91,7 @@ class ClientPageTest(unittest.TestCase):
         self.assert_all_work([nodes[0], nodes[2]], "pause")
         nodes[2].signal(signal.SIGSTOP)  # The clients still reach the first member, which has no peer.
         wait_for(lambda: self.lines("cache")[-1] == "the cache is stale", "the cache to admit its age")
+        wait_for(lambda: self.lines("a") and self.lines("b"), "both schedulers to give up their sessions")
         for node in nodes[1:]:
             node.signal(signal.SIGCONT)
         self.cluster.wait_ready()
@@ -107,8 +108,8 @@ class ClientPageTest(unittest.TestCase):
         results = self.lines("counter1") + self.lines("counter2")
         surplus = int(self.at(nodes, "get", "visits", "--print-value-only")) - results.count("ok")
         self.assertIn(surplus, range(results.count("unknown") + 3))  # Each was killed with one increment in flight.
-        changes = self.at(nodes, "history", "last-run", "-w", "json")
-        tokens = [int(change["value"].split()[1]) for change in json.loads(changes)["changes"] if change.get("value")]
+        changes = map(json.loads, self.at(nodes, "history", "last-run", "-w", "jsonl").split("\n"))
+        tokens = [int(change["value"].split()[1]) for change in changes if change.get("value")]
         self.assertEqual(tokens, sorted(tokens))
         self.assertGreater(len(set(tokens)), 1, "the outage has ended the first leader's session")
 
