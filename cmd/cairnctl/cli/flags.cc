@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "cmd/cairnctl/cli/ttl.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/flag_syntax.h"
 #include "raft/base/assert.h"
@@ -25,6 +26,8 @@ std::string TargetText(const FlagSet::Target& target) {
   if (const auto* value = std::get_if<bool*>(&target)) return **value ? "true" : "false";
   if (const auto* value = std::get_if<std::int64_t*>(&target)) return std::to_string(**value);
   if (const auto* value = std::get_if<std::string*>(&target)) return **value;
+  if (const auto* value = std::get_if<std::chrono::seconds*>(&target))
+    return std::to_string((*value)->count());
   return DurationText(**std::get_if<std::chrono::milliseconds*>(&target));
 }
 
@@ -76,6 +79,12 @@ absl::Status FlagSet::Assign(Flag& flag, std::string_view value) {
   }
   if (auto* target = std::get_if<std::string*>(&flag.target)) {
     **target = std::string(value);
+    return absl::OkStatus();
+  }
+  if (auto* target = std::get_if<std::chrono::seconds*>(&flag.target)) {
+    const std::optional<std::chrono::seconds> ttl = ParseTtl(value);
+    if (!ttl) return BadValue(flag, value, kTtlForms);
+    **target = *ttl;
     return absl::OkStatus();
   }
   const std::optional<std::int64_t> time = kv::ParseMilliseconds(value, kv::FlagDialect::kClient);

@@ -19,7 +19,9 @@ namespace cairn::ctl {
 // CLI11 (2.1.2) is unsuitable: it splits an argument such as [1,2], and JSON values are common here.
 class FlagSet {
  public:
-  using Target = std::variant<bool*, std::int64_t*, std::string*, std::chrono::milliseconds*>;
+  // Milliseconds are a timeout, which needs its unit. Seconds are a TTL; see ParseTtl().
+  using Target =
+      std::variant<bool*, std::int64_t*, std::string*, std::chrono::milliseconds*, std::chrono::seconds*>;
 
   struct Flag {
     std::string name;

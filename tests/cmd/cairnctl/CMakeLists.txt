@@ -3,7 +3,7 @@ cairn_test(cairnctl_test
           output/lease_printer_test.cc output/perf_report_test.cc output/printer_test.cc output/snapshot_printer_test.cc
           output/table_printer_test.cc cli/child_process_test.cc commands/lease/lease_arguments_test.cc commands/kv/mirror_test.cc
           commands/member/replace_planner_test.cc commands/kv/requests_test.cc commands/snapshot/snapshot_file_test.cc commands/diagnose/state_verdict_test.cc
-          commands/kv/txn_grammar_test.cc
+          commands/kv/txn_grammar_test.cc cli/ttl_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairnctl_parts
   PCH grpc)
@@ -17,6 +17,7 @@ function(cairnctl_fuzzer source)
   cairn_fuzzer(${name} SOURCES ${source} ${ARG_PARTS} DEPS cairn_base cairn_kv_model cairn_utf8 absl::strings ${ARG_DEPS} PCH grpc)
 endfunction()
 cairnctl_fuzzer(commands/kv/put_line_fuzzer.cc PARTS cli/line_reader.cc commands/kv/put_line.cc)
+cairnctl_fuzzer(cli/ttl_fuzzer.cc PARTS cli/ttl.cc)
 cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config)
 cairnctl_fuzzer(commands/record_reader_fuzzer.cc
   PARTS commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc

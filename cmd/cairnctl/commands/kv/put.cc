@@ -1,10 +1,8 @@
 #include "cmd/cairnctl/commands/kv/put.h"
 
 #include <absl/functional/function_ref.h>
-#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <deque>
@@ -15,11 +13,11 @@
 #include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/cli/input_file.h"
 #include "cmd/cairnctl/cli/line_reader.h"
+#include "cmd/cairnctl/cli/ttl.h"
 #include "cmd/cairnctl/commands/kv/put_line.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/pipeline.h"
-#include "kv/model/stamp.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
@@ -181,13 +179,9 @@ absl::StatusOr<std::optional<std::chrono::seconds>> PutLifetimeOf(const CommandC
   if (!context.flags().IsSet("ttl")) return std::nullopt;
   if (context.flags().IsSet("lease") || flags.request.ignore_lease)
     return BadArguments("--ttl excludes --lease and --ignore-lease");
-  // A plain number means seconds, as for `lease grant` and `lock --ttl`.
-  const auto parsed =
-      kv::ParseMoment(std::ranges::all_of(flags.ttl, absl::ascii_isdigit) ? flags.ttl + "s" : flags.ttl);
-  const auto* const time = parsed.ok() ? std::get_if<std::chrono::milliseconds>(&*parsed) : nullptr;
-  if (time == nullptr || time->count() <= 0 || flags.ttl.starts_with('-'))
-    return BadArguments("--ttl takes a positive time, such as 30s, 10m or 2d");
-  return std::optional(std::chrono::ceil<std::chrono::seconds>(*time));
+  const std::optional<std::chrono::seconds> ttl = ParseTtl(flags.ttl);
+  if (!ttl || ttl->count() <= 0) return BadArguments("--ttl takes a positive time, such as 30s, 10m or 2d");
+  return ttl;
 }
 
 absl::StatusOr<pb::PutResponse> PutWithNewLease(CommandContext& context, pb::PutRequest request,

@@ -9,6 +9,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/cli/ttl.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
@@ -20,12 +21,12 @@ constexpr Usage kLeaseGrantUsage = {
     .arguments = "<ttl>",
     .summary = "Creates leases",
     .details =
-        "The TTL is in seconds; the cluster raises one that is shorter than its elections may take. Keys "
-        "that "
-        "are put\n"
-        "with the lease are deleted when it expires.",
+        "The TTL is a number of seconds, or a time such as 30s or 2h. The cluster raises one that is "
+        "shorter\n"
+        "than its elections may take. Keys that are put with the lease are deleted when it expires.",
     .examples =
         "cairnctl lease grant 60\n"
+        "cairnctl lease grant 10m -w jsonl | jq -r .lease       only its id\n"
         "cairnctl put greeting hello --lease 32695410dcc0ca06   the id that was printed\n"
         "cairnctl lease grant 60 --id 1f                        an id of your own, in hexadecimal",
 };
@@ -38,15 +39,23 @@ struct LeaseGrantFlags {
   }
 };
 
+// The error has etcdctl's words, which mention no units.
+absl::Status RejectTtl(CommandContext& context, const std::string& text) {
+  absl::Status reported =
+      context.Report(BadArguments(fmt::format("bad TTL ({})", MessageOf(ParseInt(text, 10).status()))));
+  context.Err(fmt::format("  try: {}\n", kTtlForms));
+  return reported;
+}
+
 absl::Status RunLeaseGrant(CommandContext& context, const Arguments& arguments,
                            const LeaseGrantFlags& flags) {
   if (arguments.size() != 1) return BadArguments("lease grant command needs TTL argument");
-  const absl::StatusOr<std::int64_t> ttl = ParseInt(arguments[0], 10);
-  if (!ttl.ok()) return BadArguments(fmt::format("bad TTL ({})", MessageOf(ttl.status())));
+  const std::optional<std::chrono::seconds> ttl = ParseTtl(arguments[0]);
+  if (!ttl) return RejectTtl(context, arguments[0]);
   CAIRN_ASSIGN_OR_RETURN(const std::int64_t id, LeaseArgument({flags.id}, ""));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   const absl::StatusOr<pb::LeaseGrantResponse> response =
-      context.client().lease().Grant(std::chrono::seconds(*ttl), id, context.call_options());
+      context.client().lease().Grant(*ttl, id, context.call_options());
   if (!response.ok()) return FailedTo("grant lease", response.status());
   return context.Write(context.printer().LeaseGrant(*response));
 }
