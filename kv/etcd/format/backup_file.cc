@@ -5,14 +5,24 @@
 #include <memory>
 #include <utility>
 
+#include "kv/etcd/format/bolt.h"
 #include "kv/etcd/format/etcd_schema.h"
 #include "kv/etcd/format/etcd_source.h"
 #include "kv/etcd/format/import_store.h"
 #include "kv/store/prefix_quota/quota_rows.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd {
 namespace {
+
+constexpr std::size_t kDatabaseHeadBytes = bolt::kPageHeaderBytes + sizeof bolt::kMagic;
+
+// A stream of etcd's format is read into memory, so endless zeros must not pass for one.
+bool HasDatabaseMagic(std::string_view head) {
+  return head.size() == kDatabaseHeadBytes && StartsLikeDatabase(head) &&
+         FromLittleEndian(head.substr(bolt::kPageHeaderBytes)) == bolt::kMagic;
+}
 
 class ReportingInput final : public recovery::BackupBytesInput {
  public:
@@ -44,8 +54,8 @@ absl::StatusOr<BackupFile> BackupFile::Open(const std::string& path,
   if (key || recovery::IsBackupStream(path)) {
     CAIRN_ASSIGN_OR_RETURN(auto stream, recovery::OpenBackupStream(path, key));
     std::string head;
-    CAIRN_RETURN_IF_ERROR(stream->Read(0, recovery::kBackupPreludeBytes, head));
-    if (StartsLikeDatabase(head)) {
+    CAIRN_RETURN_IF_ERROR(stream->Read(0, kDatabaseHeadBytes, head));
+    if (HasDatabaseMagic(head)) {
       CAIRN_RETURN_IF_ERROR(stream->ReadAll());
       return of_etcd(Snapshot::Open(std::move(stream), digest, progress));
     }

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -51,6 +52,14 @@ class DescriptorReader final : public ObjectReader {
   const std::string name_;
 };
 
+// Half of the memory, because a growing buffer is copied. `ulimit -m` lowers it, although Linux ignores that.
+std::uint64_t MaxBufferedStreamBytes() {
+  const auto physical = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  rlimit resident{.rlim_cur = RLIM_INFINITY, .rlim_max = RLIM_INFINITY};
+  ::getrlimit(RLIMIT_RSS, &resident);
+  return std::min<std::uint64_t>(physical, resident.rlim_cur) / 2;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenBackupFile(const std::string& path) {
@@ -79,7 +88,14 @@ absl::Status BackupStreamInput::ReadSizeFromHeader() {
 }
 
 absl::Status BackupStreamInput::ReadAll() {
-  while (!ended_) CAIRN_RETURN_IF_ERROR(Fetch());
+  const std::uint64_t max_bytes = MaxBufferedStreamBytes();
+  while (!ended_) {
+    CAIRN_RETURN_IF_ERROR(Fetch());
+    if (fetched() <= max_bytes) continue;
+    return absl::ResourceExhaustedError(
+        fmt::format("{} is larger than half of the memory ({} MiB); name a file that is not encrypted", name_,
+                    max_bytes >> 20));
+  }
   size_ = fetched();
   return absl::OkStatus();
 }
