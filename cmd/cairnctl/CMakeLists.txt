@@ -29,7 +29,7 @@ cairn_library(cairnctl_parts
           commands/snapshot/snapshot_file.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
           commands/snapshot/snapshot_status.cc
           commands/transfer/export.cc commands/transfer/import.cc commands/transfer/import_writer.cc
-          commands/transfer/record_reader.cc
+          commands/transfer/base64_evidence.cc commands/transfer/record_reader.cc
           commands/usage/du.cc commands/usage/quota.cc commands/usage/quota_forecast.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc
           launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc

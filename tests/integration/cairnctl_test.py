@@ -220,7 +220,7 @@ class CairnctlKeepAliveTest(unittest.TestCase):
                 wait_for(lambda: keep_alive.process.poll() is not None, "the keep-alive of a revoked lease to end")
             finally:
                 code, error = keep_alive.close()
-            self.assertEqual((code, error), (0, ""))
+            self.assertEqual((code, error), (2, f"Error: lease {lease} is gone, and so are its keys\n"))
             self.assertEqual(keep_alive.lines[-1], f"lease {lease} expired or revoked.\n")
 
 
@@ -281,7 +281,10 @@ class CairnctlLockTest(unittest.TestCase):
 
     def holds(self, key):
         """What a transaction says that is fenced as docs/applications/locks.md has it."""
-        return self.out("txn", stdin=f'version("{key}") > "0"\n\n\n\n').startswith("SUCCESS")
+        result = run_program(CAIRNCTL, "--endpoints", self.cluster.endpoints, "txn", stdin=f'version("{key}") > "0"\n\n\n\n',
+                             code=None, timeout=30)
+        self.assertIn((result.returncode, result.stdout), ((0, "SUCCESS\n"), (10, "FAILURE\n")))
+        return result.returncode == 0
 
     def test_a_lock_is_given_on_in_order_and_given_back_when_interrupted(self):
         first = self.hold("lock", "turns")
@@ -518,7 +521,7 @@ class CairnctlCommandsTest(unittest.TestCase):
         self.out("put", "txn/a", "1")
         self.assertEqual(self.out("txn", stdin='value("txn/a") = "1"\n\nput txn/b yes\nget txn/a\n\nput txn/b no\n\n'),
                          "SUCCESS\n\nOK\n\ntxn/a\n1\n")
-        self.assertEqual(self.out("txn", stdin='version("txn/a") > "7"\n\nput txn/b yes\n\nget txn/b\n\n'),
+        self.assertEqual(self.ctl("txn", stdin='version("txn/a") > "7"\n\nput txn/b yes\n\nget txn/b\n\n', code=10).stdout,
                          "FAILURE\n\ntxn/b\nyes\n")
         self.assertIn("duplicate key given in txn request",
                       self.ctl("txn", stdin="\nput txn/t 1\nput txn/t 2\n\n\n", code=1).stderr)
@@ -540,7 +543,7 @@ class CairnctlCommandsTest(unittest.TestCase):
         self.assertEqual(self.out("lease", "revoke", lease), f"lease {lease} revoked\n")
         self.assertEqual(self.out("get", "lease/a"), "")
         self.assertEqual(self.out("lease", "timetolive", lease), f"lease {lease} already expired\n")
-        self.assertEqual(self.out("lease", "keep-alive", lease), f"lease {lease} expired or revoked.\n")
+        self.assertEqual(self.ctl("lease", "keep-alive", lease, code=2).stdout, f"lease {lease} expired or revoked.\n")
         self.assertIn("requested lease not found", self.ctl("lease", "keep-alive", "--once", lease, code=2).stderr)
         self.assertIn("failed to revoke lease (etcdserver: requested lease not found)", self.ctl("lease", "revoke", lease, code=1).stderr)
         self.assertIn("requested lease not found", self.ctl("put", "lease/a", "1", "--lease", lease, code=1).stderr)
@@ -571,7 +574,8 @@ class CairnctlCommandsTest(unittest.TestCase):
         self.out("put", "compared", "1", "--lease", lease)
         for comparison, result in ((f'= "{lease}"', "SUCCESS"), (f'!= "{lease}"', "FAILURE"), ('= "0"', "FAILURE"), ('> "0"', "SUCCESS")):
             with self.subTest(comparison):
-                answer = self.out("txn", stdin=f'lease("compared") {comparison}\n\nget compared\n\n\n')
+                answer = self.ctl("txn", stdin=f'lease("compared") {comparison}\n\nget compared\n\n\n',
+                                  code=0 if result == "SUCCESS" else 10).stdout
                 self.assertEqual(answer, f"{result}\n" + ("\ncompared\n1\n" if result == "SUCCESS" else ""))
         self.assertEqual(self.out("txn", stdin='lease("not there") = "0"\n\n\n\n'), "SUCCESS\n")
         self.out("lease", "revoke", lease)

@@ -12,6 +12,8 @@ A watch is read until the last event of the history that it was asked for, or to
 kept alive until its second renewal was printed, and a lock or a lead is held until its key was printed; then it is interrupted and has
 to give the key back. Finally both queue for the same lock. What does not come within 20 s, and a watch that prints nothing, counts as different.
 
+Where etcdctl exits with 0 without having done what was asked, cairnctl matches it only under that name (as_etcdctl).
+
 Left out is what etcdctl refuses and cairnctl shows: -w table, fields and protobuf of answers that etcdctl has no such form of.
 
 Ends with 0 if all are equal, 1 if not, 77 (skipped) if etcdctl is not installed. Python's standard library only.
@@ -50,9 +52,10 @@ class Tool:
     def fill_in(self, text):
         return text.replace("@", self.prefix).replace("%", self.shared)
 
-    def run(self, arguments, stdin=b"", seconds=TIMEOUT):
+    def run(self, arguments, stdin=b"", seconds=TIMEOUT, as_etcdctl=False):
         """Exit code (None: still running and ended by us), standard output and error."""
-        process = subprocess.Popen([self.binary] + [self.fill_in(a) for a in arguments], env=self.environment,
+        process = subprocess.Popen(["etcdctl" if as_etcdctl else self.binary] + [self.fill_in(a) for a in arguments],
+                                   executable=self.binary, env=self.environment,
                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
             out, err = process.communicate(self.fill_in(stdin.decode()).encode(), timeout=seconds)
@@ -255,7 +258,7 @@ def cases():
         yield case("put", "@d/2", "y")
         yield case("del", "@d/", "--prefix", "--prev-kv", "-w", f)
         yield case("txn", "-w", f, stdin=TXN)
-        yield case("txn", "-w", f, stdin=TXN_FAILS)
+        yield case("txn", "-w", f, stdin=TXN_FAILS, as_etcdctl=True)
     for order in ["ASCEND", "descend"]:
         for target in ["CREATE", "KEY", "MODIFY", "VALUE", "version"]:
             yield case("get", "@", "--prefix", "--order", order, "--sort-by", target, "--keys-only", stable=False)
@@ -371,7 +374,7 @@ def maintenance_cases(case):
         yield case("defrag", "-w", f)
     yield case("alarm", "list", "x")
     yield case("alarm", "disarm", "x")
-    yield case("defrag", "--cluster", "ignored")
+    yield case("defrag", "--cluster", "ignored", as_etcdctl=True)
     yield case("make-mirror")
     yield case("make-mirror", "a", "b")
     yield case("make-mirror", "--prefix", "a", "--dest-prefix", "b", "--no-dest-prefix", "127.0.0.1:1")
@@ -383,14 +386,14 @@ def lease_cases(case):
     # {lease} and {empty} are looked at by both. Lists come first, while no lease is about to expire between the two.
     for f in FORMATS:
         yield case("lease", "list", "-w", f)
-    yield case("lease", "list", "ignored")
+    yield case("lease", "list", "ignored", as_etcdctl=True)
     for f in FORMATS:
         yield case("lease", "timetolive", "{lease}", "-w", f)
         yield case("lease", "timetolive", "{lease}", "--keys", "-w", f)
         yield case("lease", "timetolive", "{empty}", "--keys", "-w", f)
         yield case("lease", "timetolive", "7b", "--keys", "-w", f)
         yield case("lease", "keep-alive", "--once", "{lease}", "-w", f)
-        yield case("lease", "keep-alive", "7b", "-w", f)
+        yield case("lease", "keep-alive", "7b", "-w", f, as_etcdctl=True)
         yield case("lease", "keep-alive", "{granted:4}", "-w", f, renewed=f)
         yield case("lease", "grant", "300", "-w", f)
     yield case("lease", "timetolive", "{lease}", "--keys", "--hex")
@@ -408,7 +411,7 @@ def lease_cases(case):
     yield case("lease", "revoke", "{own}")
     yield case("get", "@leased")
     yield case("lease", "timetolive", "{own}", "--keys")
-    yield case("lease", "keep-alive", "{own}")
+    yield case("lease", "keep-alive", "{own}", as_etcdctl=True)
     yield case("lease", "keep-alive", "--once", "{own}")
     yield case("lease", "revoke", "{own}")
     yield case("put", "@leased", "3", "--lease", "{own}")
@@ -418,8 +421,9 @@ def lease_cases(case):
                       ["revoke", "1", "2"], ["revoke", "xyz"], ["revoke", "10000000000000000"], ["revoke", "7b"], ["revoke", "--", "-7b"],
                       ["timetolive"], ["timetolive", "1", "2"], ["timetolive", "xyz"], ["timetolive", ""], ["timetolive", "0x7b"],
                       ["timetolive", "7_b"], ["timetolive", "+7B"], ["timetolive", "--", "-7b"], ["timetolive", "0"], ["keep-alive"],
-                      ["keep-alive", "1", "2"], ["keep-alive", "xyz"], ["keep-alive", "0"], ["keep-alive", "--once", "7b"]):
+                      ["keep-alive", "1", "2"], ["keep-alive", "xyz"], ["keep-alive", "--once", "7b"]):
         yield case("lease", *arguments)
+    yield case("lease", "keep-alive", "0", as_etcdctl=True)
     for arguments in (["grant", "60"], ["timetolive", "{lease}"], ["list"], ["keep-alive", "{lease}"], ["keep-alive", "--once", "{lease}"]):
         yield case("lease", *arguments, "-w", "bogus")
     # These live for 2 s only, so they come last.
@@ -494,7 +498,8 @@ def compare(reference, tested, arguments, stdin, options):
             if not complete:
                 faults.append(f"    {tool.name} did not print its key, or more than that: {out!r} {err!r}")
         else:
-            code, out, err = tool.run(filled, fill_in_leases(reference, tool, stdin.decode()).encode())
+            code, out, err = tool.run(filled, fill_in_leases(reference, tool, stdin.decode()).encode(),
+                                      as_etcdctl=options.get("as_etcdctl", False))
             if code is None:
                 faults.append(f"    {tool.name} did not end: {out!r} {err!r}")
             if options.get("speaks") and (code == 0 or not out + err):

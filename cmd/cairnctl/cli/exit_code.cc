@@ -25,6 +25,9 @@ absl::Status UsageError(ExitCode code, const std::string& message) {
 absl::Status BadArguments(const std::string& message) { return UsageError(kBadArguments, message); }
 absl::Status BadFeature(const std::string& message) { return UsageError(kBadFeature, message); }
 absl::Status BadInput(const std::string& message) { return UsageError(kInvalidInput, message); }
+absl::Status NotMet(const std::string& message) {
+  return WithCode(kNotMet, absl::FailedPreconditionError(message));
+}
 absl::Status BadConnection(absl::Status status) { return WithCode(kBadConnection, std::move(status)); }
 
 absl::Status ExitWith(int code) {

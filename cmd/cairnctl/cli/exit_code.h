@@ -16,6 +16,7 @@ enum ExitCode : int {
   kInterrupted = 5,    // The server ended a watch.
   kDamaged = 6,        // cairn only: a check found damage or divergence.
   kProblemsFound = 7,  // cairn only: `doctor` or `migrate check` found a warning or worse.
+  kNotMet = 10,        // cairn only: a comparison of `txn` did not hold, or `get --must-exist` found no key.
   kBadArguments = 128,
 };
 
@@ -23,6 +24,9 @@ enum ExitCode : int {
 absl::Status BadArguments(const std::string& message);
 absl::Status BadFeature(const std::string& message);
 absl::Status BadInput(const std::string& message);
+
+// The cluster responded, but a condition of the command does not hold. Carries kNotMet.
+absl::Status NotMet(const std::string& message);
 
 // Attaches kBadConnection to `status`. REQUIRES: !status.ok().
 absl::Status BadConnection(absl::Status status);

@@ -10,6 +10,13 @@
 #include "raft/base/saved_text.h"
 
 namespace cairn::ctl {
+namespace {
+
+std::string LineLimitText(std::size_t bytes) {
+  return bytes % (1 << 20) == 0 ? fmt::format("{} MiB", bytes >> 20) : fmt::format("{} KiB", bytes >> 10);
+}
+
+}  // namespace
 
 bool InputLineReader::HasInput(int wait_ms) const {
   pollfd input{.fd = fileno(file_), .events = POLLIN, .revents = 0};
@@ -18,7 +25,6 @@ bool InputLineReader::HasInput(int wait_ms) const {
 }
 
 std::optional<std::string> InputLineReader::Next() {
-  constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.
   if (!status_.ok()) return std::nullopt;
   ++number_;
   std::string line;
@@ -26,7 +32,7 @@ std::optional<std::string> InputLineReader::Next() {
   while (true) {
     c = getc_unlocked(file_);  // NOLINT(concurrency-mt-unsafe): one thread reads the file.
     if (c == EOF || c == '\n') break;
-    if (line.size() == kMaxLineBytes) return Fail("is longer than 128 MiB");
+    if (line.size() == max_line_bytes_) return Fail("is longer than " + LineLimitText(max_line_bytes_));
     line += static_cast<char>(c);
   }
   if (std::ferror(file_) != 0) return Fail("cannot be read: " + ErrnoText(errno));

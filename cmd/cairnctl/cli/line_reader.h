@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "cmd/cairnctl/cli/input_limits.h"
+
 namespace cairn::ctl {
 
 // Reads text lines: drops byte order marks and the CR of CRLF, and rejects a NUL or a CR within a line.
@@ -16,8 +18,10 @@ class InputLineReader {
  public:
   enum class Mode { kText, kRaw };  // kRaw: every byte but LF is data.
 
-  // `file` must outlive it.
-  explicit InputLineReader(std::FILE* file, Mode mode = Mode::kText) : file_(file), mode_(mode) {}
+  // `file` must outlive it. REQUIRES: `max_line_bytes` is a whole number of KiB.
+  explicit InputLineReader(std::FILE* file, Mode mode = Mode::kText,
+                           std::size_t max_line_bytes = kMaxRequestInputBytes)
+      : file_(file), mode_(mode), max_line_bytes_(max_line_bytes) {}
 
   // Returns a line without its line break, or nullopt at the end or after an error; see status().
   std::optional<std::string> Next();
@@ -33,6 +37,7 @@ class InputLineReader {
 
   std::FILE* const file_;
   const Mode mode_;
+  const std::size_t max_line_bytes_;
   std::uint64_t number_ = 0;
   absl::Status status_;
 };

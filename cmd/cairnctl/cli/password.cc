@@ -65,7 +65,7 @@ absl::StatusOr<std::string> ReadPassword(std::string_view prompt, PasswordSource
     echo_off.emplace(fileno(file));
     std::fputs(Printable(prompt).c_str(), stderr);
   }
-  InputLineReader reader(file);
+  InputLineReader reader(file, InputLineReader::Mode::kText, kMaxPasswordLineBytes);
   std::optional<std::string> line = reader.Next();
   if (line.has_value()) return *std::move(line);
   return BadArguments(

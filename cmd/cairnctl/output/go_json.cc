@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <google/protobuf/descriptor.h>
 
+#include <algorithm>
+
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/assert.h"
 #include "raft/utf8/utf8.h"
@@ -34,8 +36,16 @@ std::string Text(const FieldDescriptor& field, const std::string& value) {
   return JsonString(value);
 }
 
+std::string Unsigned(const FieldDescriptor& field, std::uint64_t value, MemberIds ids) {
+  constexpr std::string_view kIdFields[] = {"ID",       "cluster_id", "member_id",
+                                            "memberID", "leader",     "leader_id"};
+  if (ids == MemberIds::kNumbers || !std::ranges::contains(kIdFields, field.name()))
+    return std::to_string(value);
+  return fmt::format("\"{:x}\"", value);
+}
+
 // The value of a field that is not repeated.
-std::string Single(const Message& message, const FieldDescriptor& field) {
+std::string Single(const Message& message, const FieldDescriptor& field, MemberIds ids) {
   const Reflection& reflection = *message.GetReflection();
   switch (field.cpp_type()) {
     case FieldDescriptor::CPPTYPE_INT32:
@@ -45,7 +55,7 @@ std::string Single(const Message& message, const FieldDescriptor& field) {
     case FieldDescriptor::CPPTYPE_UINT32:
       return std::to_string(reflection.GetUInt32(message, &field));
     case FieldDescriptor::CPPTYPE_UINT64:
-      return std::to_string(reflection.GetUInt64(message, &field));
+      return Unsigned(field, reflection.GetUInt64(message, &field), ids);
     case FieldDescriptor::CPPTYPE_BOOL:
       return reflection.GetBool(message, &field) ? "true" : "false";
     case FieldDescriptor::CPPTYPE_ENUM:
@@ -53,7 +63,7 @@ std::string Single(const Message& message, const FieldDescriptor& field) {
     case FieldDescriptor::CPPTYPE_STRING:
       return Text(field, reflection.GetString(message, &field));
     case FieldDescriptor::CPPTYPE_MESSAGE:
-      return GoJson(reflection.GetMessage(message, &field));
+      return GoJson(reflection.GetMessage(message, &field), ids);
     case FieldDescriptor::CPPTYPE_DOUBLE:
     case FieldDescriptor::CPPTYPE_FLOAT:
       break;
@@ -62,13 +72,13 @@ std::string Single(const Message& message, const FieldDescriptor& field) {
   return "";
 }
 
-std::string Repeated(const Message& message, const FieldDescriptor& field) {
+std::string Repeated(const Message& message, const FieldDescriptor& field, MemberIds ids) {
   const Reflection& reflection = *message.GetReflection();
   std::string out = "[";
   for (int i = 0; i < reflection.FieldSize(message, &field); ++i) {
     if (i > 0) out += ',';
     if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
-      out += GoJson(reflection.GetRepeatedMessage(message, &field, i));
+      out += GoJson(reflection.GetRepeatedMessage(message, &field, i), ids);
     } else {
       CAIRN_ASSERT(field.cpp_type() == FieldDescriptor::CPPTYPE_STRING, "no list like {}", field.full_name());
       out += Text(field, reflection.GetRepeatedString(message, &field, i));
@@ -105,7 +115,7 @@ std::string JsonString(std::string_view text) {
   return out + '"';
 }
 
-std::string GoJson(const Message& message) {
+std::string GoJson(const Message& message, MemberIds ids) {
   const google::protobuf::Descriptor& type = *message.GetDescriptor();
   const Reflection& reflection = *message.GetReflection();
   std::string out = "{";
@@ -116,13 +126,13 @@ std::string GoJson(const Message& message) {
   for (int i = 0; i < type.field_count(); ++i) {
     const FieldDescriptor& field = *type.field(i);
     if (field.is_repeated()) {
-      if (reflection.FieldSize(message, &field) > 0) add(field.name(), Repeated(message, field));
+      if (reflection.FieldSize(message, &field) > 0) add(field.name(), Repeated(message, field, ids));
     } else if (!reflection.HasField(message, &field)) {
       continue;  // Zero.
     } else if (field.containing_oneof() != nullptr) {
       add(GoName(field.containing_oneof()->name()),
-          "{\"" + GoName(field.name()) + "\":" + Single(message, field) + '}');
-    } else if (const std::string value = Single(message, field);
+          "{\"" + GoName(field.name()) + "\":" + Single(message, field, ids) + '}');
+    } else if (const std::string value = Single(message, field, ids);
                value != "0" && value != "false" && value != "\"\"") {
       // Go omits a zero even if a proto2 message has it set.
       add(field.name(), value);

@@ -64,4 +64,8 @@ JsonLine& JsonLine::KeyValue(const mvccpb::KeyValue& kv) {
   return Metadata(kv);
 }
 
+JsonLine& JsonLine::KeyOfRange(const mvccpb::KeyValue& kv, RangeOptions options) {
+  return options.keys_only ? Bytes("key", kv.key()).Metadata(kv) : KeyValue(kv);
+}
+
 }  // namespace cairn::ctl

@@ -22,6 +22,10 @@ class JsonLine {
   JsonLine& Metadata(const mvccpb::KeyValue& kv);
   // The key, its value unless it is deleted, and its metadata.
   JsonLine& KeyValue(const mvccpb::KeyValue& kv);
+  struct RangeOptions {
+    bool keys_only = false;  // The value was not read, so it is left out instead of shown as empty.
+  };
+  JsonLine& KeyOfRange(const mvccpb::KeyValue& kv, RangeOptions options);
 
   [[nodiscard]] std::string Object() const { return "{" + fields_ + "}"; }
   [[nodiscard]] std::string Line() const { return Object() + "\n"; }

@@ -1,17 +1,12 @@
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
-
 #include "cmd/cairnctl/output/go_json.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "cmd/cairnctl/output/printer.h"
-#include "raft/json/json.h"
 
 namespace cairn::ctl {
 namespace {
-
-std::string Line(const google::protobuf::Message& message) { return GoJson(message) + "\n"; }
 
 // Matches etcdctl's lease responses: the header's fields are inlined, and the others follow even when zero.
 std::string WithHeader(const pb::ResponseHeader& header, std::string_view fields) {
@@ -40,37 +35,24 @@ std::string VersionsJson(const std::optional<CairnVersions>& versions) {
       versions->cluster_version);
 }
 
-// Scripts pass these IDs to `member remove`; jq would round them as numbers.
-std::string MembersWithHexIds(const google::protobuf::Message& response) {
-  auto json = ParseJson<nlohmann::ordered_json>(GoJson(response));
-  const auto to_hex = [](nlohmann::ordered_json& object, const char* name) {
-    if (object.contains(name)) object[name] = fmt::format("{:x}", object[name].get<std::uint64_t>());
-  };
-  for (const char* name : {"cluster_id", "member_id", "leader_id"}) to_hex(json["header"], name);
-  if (json.contains("member")) to_hex(json["member"], "ID");
-  if (json.contains("members")) {
-    for (nlohmann::ordered_json& member : json["members"]) to_hex(member, "ID");
-  }
-  return DumpJson(json) + "\n";
-}
-
 class JsonPrinter : public Printer {
  public:
-  JsonPrinter(Dialect dialect, bool hex_ids) : dialect_(dialect), hex_ids_(hex_ids) {}
+  JsonPrinter(Dialect dialect, MemberIds ids, MemberIds listed_ids)
+      : dialect_(dialect), ids_(ids), listed_ids_(listed_ids) {}
 
   std::string Get(const pb::RangeResponse& response) const override { return Line(response); }
   std::string Put(const pb::PutResponse& response) const override { return Line(response); }
   std::string Del(const pb::DeleteRangeResponse& response) const override { return Line(response); }
   std::string Txn(const pb::TxnResponse& response) const override { return Line(response); }
   std::string MemberList(const pb::MemberListResponse& response) const override {
-    return hex_ids_ ? MembersWithHexIds(response) : Line(response);
+    return GoJson(response, listed_ids_) + "\n";
   }
   std::string Auth(std::string_view, const pb::ResponseHeader&,
                    const google::protobuf::Message& response) const override {
     return Line(response);
   }
   std::string MemberChange(std::string_view, const google::protobuf::Message& response) const override {
-    return hex_ids_ ? MembersWithHexIds(response) : Line(response);
+    return GoJson(response, listed_ids_) + "\n";
   }
   std::string Alarms(const pb::AlarmResponse& response) const override { return Line(response); }
   std::string MoveLeader(std::uint64_t, std::uint64_t,
@@ -123,15 +105,16 @@ class JsonPrinter : public Printer {
   }
 
   std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
-    return List(endpoints, [](const EndpointStatus& item) {
+    return List(endpoints, [this](const EndpointStatus& item) {
       return fmt::format("{{\"Endpoint\":{},\"Status\":{}{}}}", JsonString(item.endpoint),
-                         GoJson(item.status), VersionsJson(item.versions));
+                         GoJson(item.status, ids_), VersionsJson(item.versions));
     });
   }
 
   std::string Hash(const std::vector<EndpointHash>& endpoints) const override {
-    return List(endpoints, [](const EndpointHash& item) {
-      return fmt::format("{{\"Endpoint\":{},\"HashKV\":{}}}", JsonString(item.endpoint), GoJson(item.hash));
+    return List(endpoints, [this](const EndpointHash& item) {
+      return fmt::format("{{\"Endpoint\":{},\"HashKV\":{}}}", JsonString(item.endpoint),
+                         GoJson(item.hash, ids_));
     });
   }
 
@@ -157,21 +140,27 @@ class JsonPrinter : public Printer {
   }
 
  private:
+  [[nodiscard]] std::string Line(const google::protobuf::Message& message) const {
+    return GoJson(message, ids_) + "\n";
+  }
+
   const Dialect dialect_;
-  const bool hex_ids_;
+  const MemberIds ids_;
+  const MemberIds listed_ids_;  // etcdctl's --hex applies only to the `member` commands.
 };
 
-// The jsonl format: a line for each key or event, as text. Responses without keys are printed as by -w json.
+// The jsonl format: a line for each key, event or lease, as text. Other responses are printed as by -w json,
+// but with IDs as commands take them.
 class JsonLinesPrinter final : public JsonPrinter {
  public:
   explicit JsonLinesPrinter(const PrinterOptions& options)
-      : JsonPrinter(options.dialect, /*hex_ids=*/false), keys_only_(options.keys_only) {}
+      : JsonPrinter(options.dialect, MemberIds::kHexStrings, MemberIds::kHexStrings),
+        keys_only_(options.keys_only) {}
 
   std::string Get(const pb::RangeResponse& response) const override {
     std::string out;
     for (const mvccpb::KeyValue& kv : response.kvs())
-      out +=
-          keys_only_ ? JsonLine().Bytes("key", kv.key()).Metadata(kv).Line() : JsonLine().KeyValue(kv).Line();
+      out += JsonLine().KeyOfRange(kv, {.keys_only = keys_only_}).Line();
     return out;
   }
 
@@ -207,6 +196,35 @@ class JsonLinesPrinter final : public JsonPrinter {
     return out;
   }
 
+  std::string LeaseGrant(const pb::LeaseGrantResponse& response) const override {
+    return Outcome(response.header()).Lease(response.id()).Number("ttl", response.ttl()).Line();
+  }
+  std::string LeaseRevoke(std::int64_t lease, const pb::LeaseRevokeResponse& response) const override {
+    return Outcome(response.header()).Lease(lease).Line();
+  }
+  std::string LeaseKeepAlive(const pb::LeaseKeepAliveResponse& response) const override {
+    return Outcome(response.header()).Lease(response.id()).Number("ttl", response.ttl()).Line();
+  }
+
+  std::string LeaseTimeToLive(const LeaseTime& time) const override {
+    const pb::LeaseTimeToLiveResponse& left = time.left;
+    JsonLine line = Outcome(left.header());
+    line.Lease(left.id()).Number("ttl", left.ttl()).Number("granted_ttl", left.grantedttl());
+    if (!time.keys_requested) return line.Line();
+    std::string keys;
+    for (const std::string& key : left.keys()) {
+      if (!keys.empty()) keys += ',';
+      keys += JsonLine().Bytes("key", key).Object();
+    }
+    return line.Raw("keys", "[" + keys + "]").Line();
+  }
+
+  std::string LeaseList(const pb::LeaseLeasesResponse& response) const override {
+    std::string out;
+    for (const pb::LeaseStatus& lease : response.leases()) out += JsonLine().Lease(lease.id()).Line();
+    return out;
+  }
+
  private:
   static JsonLine Outcome(const pb::ResponseHeader& header) {
     return JsonLine().Number("revision", header.revision());
@@ -218,7 +236,8 @@ class JsonLinesPrinter final : public JsonPrinter {
 }  // namespace
 
 std::unique_ptr<Printer> MakeJsonPrinter(Dialect dialect, bool hex_ids) {
-  return std::make_unique<JsonPrinter>(dialect, hex_ids);
+  return std::make_unique<JsonPrinter>(dialect, MemberIds::kNumbers,
+                                       hex_ids ? MemberIds::kHexStrings : MemberIds::kNumbers);
 }
 
 std::unique_ptr<Printer> MakeJsonLinesPrinter(const PrinterOptions& options) {

@@ -3,7 +3,7 @@ cairn_test(cairnctl_test
           output/lease_printer_test.cc output/perf_report_test.cc output/printer_test.cc output/snapshot_printer_test.cc
           output/table_printer_test.cc cli/child_process_test.cc commands/lease/lease_arguments_test.cc commands/kv/mirror_test.cc
           commands/member/replace_planner_test.cc commands/kv/requests_test.cc commands/snapshot/snapshot_file_test.cc commands/diagnose/state_verdict_test.cc
-          commands/kv/txn_grammar_test.cc cli/ttl_test.cc
+          commands/kv/txn_grammar_test.cc cli/ttl_test.cc cli/input_file_test.cc commands/transfer/base64_evidence_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairnctl_parts
   PCH grpc)
@@ -20,7 +20,8 @@ cairnctl_fuzzer(commands/kv/put_line_fuzzer.cc PARTS cli/line_reader.cc commands
 cairnctl_fuzzer(cli/ttl_fuzzer.cc PARTS cli/ttl.cc)
 cairnctl_fuzzer(commands/context_file_fuzzer.cc PARTS contexts/context_file.cc DEPS cairn_config)
 cairnctl_fuzzer(commands/record_reader_fuzzer.cc
-  PARTS commands/transfer/record_reader.cc output/json_line.cc output/kubernetes_value.cc
+  PARTS cli/ttl.cc commands/transfer/base64_evidence.cc commands/transfer/record_reader.cc
+        output/json_line.cc output/kubernetes_value.cc
   DEPS cairn_proto_etcd cairn_json)
 cairnctl_fuzzer(output/pretty_value_fuzzer.cc PARTS output/kubernetes_value.cc output/pretty_value.cc
   DEPS cairn_proto_etcd cairn_json)

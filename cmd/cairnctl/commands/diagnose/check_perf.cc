@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/stray_arguments.h"
 #include "cmd/cairnctl/cli/suggested_command.h"
 #include "cmd/cairnctl/commands/diagnose/pacer.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
@@ -165,8 +166,8 @@ absl::Status CleanUpPerfKeys(CommandContext& context, const CheckPerfFlags& flag
   return absl::OkStatus();
 }
 
-absl::Status RunCheckPerf(CommandContext& context, const Arguments& /*arguments*/,
-                          const CheckPerfFlags& flags) {
+absl::Status RunCheckPerf(CommandContext& context, const Arguments& arguments, const CheckPerfFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   const std::optional<PerfLoad> load = FindPerfLoad(flags.load);
   if (!load.has_value()) return BadFeature("unknown load option " + flags.load);
   if (flags.prefix.empty()) return BadArguments("--prefix must not be empty: its keys are deleted");

@@ -2,6 +2,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/cli/stray_arguments.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/datadir/locked_directory.h"
 #include "raft/base/status.h"
@@ -45,7 +46,8 @@ struct DefragFlags {
   }
 };
 
-absl::Status RunDefrag(CommandContext& context, const Arguments& /*arguments*/, const DefragFlags& flags) {
+absl::Status RunDefrag(CommandContext& context, const Arguments& arguments, const DefragFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   if (!flags.data_directory.empty() || context.options().program == kv::ProgramName::kEtcdutl) {
     if (context.options().has_etcd_name()) return SkipOfflineDefrag(context, flags.data_directory);
     return BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir");

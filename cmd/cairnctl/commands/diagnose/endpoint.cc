@@ -4,6 +4,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/cli/stray_arguments.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
@@ -51,8 +52,9 @@ absl::StatusOr<EndpointStatus> QueryEndpointStatus(kv::client::Client& nodes, st
   return result;
 }
 
-absl::Status RunEndpointStatus(CommandContext& context, const Arguments& /*arguments*/,
+absl::Status RunEndpointStatus(CommandContext& context, const Arguments& arguments,
                                const EndpointStatusFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   if (flags.versions && context.options().format == "protobuf") {
     return BadFeature("--versions does not support --write-out=protobuf");
   }
@@ -112,8 +114,9 @@ absl::Status CheckEndpointHealth(kv::client::Client& nodes, std::size_t endpoint
   return active->alarms().empty() ? absl::OkStatus() : absl::UnavailableError("Active Alarm(s): " + names);
 }
 
-absl::Status RunEndpointHealth(CommandContext& context, const Arguments& /*arguments*/,
+absl::Status RunEndpointHealth(CommandContext& context, const Arguments& arguments,
                                const EndpointHealthFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::client::Client> client, EndpointClient(context, flags.cluster));
   kv::client::Client& nodes = *client;
@@ -155,8 +158,9 @@ struct EndpointHashKvFlags {
   }
 };
 
-absl::Status RunEndpointHashKv(CommandContext& context, const Arguments& /*arguments*/,
+absl::Status RunEndpointHashKv(CommandContext& context, const Arguments& arguments,
                                const EndpointHashKvFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::client::Client> client, EndpointClient(context, flags.cluster));
   kv::client::Client& nodes = *client;

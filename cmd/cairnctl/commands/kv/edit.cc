@@ -12,6 +12,7 @@
 #include <tuple>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/input_limits.h"
 #include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/put.h"
 #include "cmd/cairnctl/output/pretty_value.h"
@@ -145,12 +146,24 @@ bool WantsToEditAgain(CommandContext& context, const std::string& error) {
          (answer->empty() || absl::ascii_tolower(static_cast<unsigned char>(answer->front())) == 'y');
 }
 
+absl::StatusOr<std::string> ReadEditedFile(const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t size, files::Size(path));
+  if (size <= kMaxRequestInputBytes) return files::ReadAll(path);
+  return BadInput(
+      fmt::format("nothing was written: the file is longer than {} MiB", kMaxRequestInputBytes >> 20));
+}
+
+bool HasUnsavedEdits(const std::string& path, const std::string& original) {
+  const files::FileHead file = files::ReadHead(path, original.size() + 1);
+  return file.error == 0 && file.bytes != original;
+}
+
 absl::StatusOr<std::string> EditUntilValid(CommandContext& context, const EditedValue& value,
                                            const std::string& path) {
   CAIRN_RETURN_IF_ERROR(files::Append(path, value.Text()));
   while (true) {
     CAIRN_RETURN_IF_ERROR(RunEditor(path));
-    CAIRN_ASSIGN_OR_RETURN(const std::string bytes, files::ReadAll(path));
+    CAIRN_ASSIGN_OR_RETURN(const std::string bytes, ReadEditedFile(path));
     absl::StatusOr<std::string> decoded = DecodeText(bytes, Lines::kVerbatim);
     if (!decoded.ok()) return BadInput(fmt::format("nothing was written: {}", MessageOf(decoded.status())));
     std::string text = value.WithoutAdditions(*std::move(decoded));
@@ -200,8 +213,7 @@ absl::Status RunEdit(CommandContext& context, const Arguments& arguments, const 
   CAIRN_ASSIGN_OR_RETURN(const std::string directory, MakeEditDirectory());
   const std::string path = directory + "/" + value.file_name();
   absl::Status status = EditAndPut(context, stored, value, path);
-  if (status.ok() || absl::IsCancelled(status) ||
-      files::ReadAll(path).value_or(value.Text()) == value.Text()) {
+  if (status.ok() || absl::IsCancelled(status) || !HasUnsavedEdits(path, value.Text())) {
     files::RemoveTree(directory);
   } else {
     context.Err(fmt::format("The edited text is kept in {}\n", path));

@@ -1,9 +1,13 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/kv/key_levels.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/json_line.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -18,9 +22,12 @@ constexpr Usage kGetUsage = {
         "--consistency=s the\n"
         "member reads its local state, which may be stale but needs no majority.\n"
         "With --stream the result may have any size, in any order: it is printed while it arrives, a JSON\n"
-        "document per piece. An interrupted stream ends with an error.",
+        "document per piece. An interrupted stream ends with an error.\n"
+        "With -w jsonl, `watch --rev` takes each line's watch_from, and then misses and repeats no change.\n"
+        "--summary tells it also if there is no key.",
     .examples =
         "cairnctl get greeting                 one key\n"
+        "cairnctl get greeting --must-exist    fails if it is missing\n"
         "cairnctl get --prefix app/            all keys that begin with app/\n"
         "cairnctl get a m                      keys from a up to, and not including, m\n"
         "cairnctl get --prefix \"\" --keys-only  all keys, without values\n"
@@ -38,10 +45,14 @@ struct GetCommandFlags {
   GetFlags request;
   bool stream = false;
   bool pretty = false;
+  bool must_exist = false;
+  bool summary = false;
 
   void AddTo(FlagSet& flags) {
     request.AddTo(flags);
     flags.Add("stream", &stream, "for results of any size: print them while they arrive")
+        .Add("must-exist", &must_exist, "exit with 10 if no key is found")
+        .Add("summary", &summary, "with -w jsonl: end with a line of count, more and watch_from")
         .Add("pretty", &pretty,
              "indent JSON, decode Kubernetes' objects, show leases, and escape unprintable bytes");
   }
@@ -60,38 +71,103 @@ void AddLeaseTimes(CommandContext& context, const pb::RangeResponse& response, S
   }
 }
 
-absl::Status StreamRange(CommandContext& context, const pb::RangeRequest& request,
-                         kv::client::Kv::TakePiece print) {
-  kv::client::CallOptions options = context.call_options();
-  options.timeout = std::max(options.timeout, kStreamTimeout);
-  return context.client().kv().Stream(request, options, print);
+absl::Status CheckGetOutput(const std::string& format, const GetCommandFlags& flags) {
+  if (flags.request.count_only && format != "fields" && !format.starts_with("json"))
+    return BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json` or `jsonl`");
+  if (flags.summary && format != "jsonl") return BadArguments("--summary is only for `--write-out=jsonl`");
+  return absl::OkStatus();
 }
 
+// Reads one range and prints it.
+class RangePrinter {
+ public:
+  RangePrinter(CommandContext& context, const GetCommandFlags& flags, pb::RangeRequest request)
+      : context_(context), flags_(flags), request_(std::move(request)) {}
+
+  absl::Status Run() {
+    CAIRN_RETURN_IF_ERROR(context_.Prepare({.value_only = flags_.request.value_only,
+                                            .keys_only = flags_.request.keys_only,
+                                            .pretty = flags_.pretty,
+                                            .seconds_left = &seconds_left_}));
+    CAIRN_RETURN_IF_ERROR(flags_.stream ? Stream() : ReadAtOnce());
+    if (found_ || !flags_.must_exist) return absl::OkStatus();
+    return NotMet(request_.range_end().empty() ? fmt::format("there is no key {}", Quoted(request_.key()))
+                                               : "no key matches");
+  }
+
+ private:
+  absl::Status ReadAtOnce() {
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
+                           context_.client().kv().Get(request_, context_.call_options()));
+    // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
+    if (response.count() == 0 && request_.range_end().empty() && prints_whole_keys())
+      MaybeHintAtPrefix(context_, request_.key(), request_.revision());
+    return Print(response);
+  }
+
+  absl::Status Stream() {
+    if (prints_json_lines() && request_.revision() == 0) CAIRN_RETURN_IF_ERROR(PinRevision());
+    kv::client::CallOptions options = context_.call_options();
+    options.timeout = std::max(options.timeout, kStreamTimeout);
+    return context_.client().kv().Stream(request_, options,
+                                         [this](const pb::RangeResponse& chunk) { return Print(chunk); });
+  }
+
+  // Every line tells the revision, but only the last chunk of a stream does.
+  absl::Status PinRevision() {
+    pb::RangeRequest first_key;
+    first_key.set_key(request_.key());
+    first_key.set_serializable(request_.serializable());
+    first_key.set_count_only(true);
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse now,
+                           context_.client().kv().Get(first_key, context_.call_options()));
+    request_.set_revision(now.header().revision());
+    return absl::OkStatus();
+  }
+
+  absl::Status Print(const pb::RangeResponse& response) {
+    // The count ignores the bounds on revisions, so it matters only if no keys are sent.
+    found_ = found_ || !response.kvs().empty() || (request_.count_only() && response.count() > 0);
+    if (prints_json_lines()) return context_.Write(JsonLines(response));
+    if (flags_.pretty && prints_whole_keys()) AddLeaseTimes(context_, response, seconds_left_);
+    const Printer& printer = context_.printer();
+    return context_.Write(flags_.stream ? printer.GetChunk(response) : printer.Get(response));
+  }
+
+  [[nodiscard]] std::string JsonLines(const pb::RangeResponse& response) const {
+    // The header has the current revision, also if an earlier one was read.
+    const std::int64_t watch_from =
+        (request_.revision() > 0 ? request_.revision() : response.header().revision()) + 1;
+    std::string lines;
+    for (const mvccpb::KeyValue& kv : response.kvs())
+      lines += JsonLine()
+                   .KeyOfRange(kv, {.keys_only = request_.keys_only()})
+                   .Number("watch_from", watch_from)
+                   .Line();
+    if (!response.has_header() || !(flags_.summary || request_.count_only())) return lines;
+    return lines + JsonLine()
+                       .Number("count", response.count())
+                       .Raw("more", fmt::to_string(response.more()))
+                       .Number("watch_from", watch_from)
+                       .Line();
+  }
+
+  [[nodiscard]] bool prints_json_lines() const { return context_.options().format == "jsonl"; }
+  [[nodiscard]] bool prints_whole_keys() const {
+    return !flags_.request.value_only && !flags_.request.keys_only;
+  }
+
+  CommandContext& context_;
+  const GetCommandFlags& flags_;
+  pb::RangeRequest request_;
+  SecondsByLease seconds_left_;
+  bool found_ = false;
+};
+
 absl::Status RunGet(CommandContext& context, const Arguments& arguments, const GetCommandFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const pb::RangeRequest request, flags.request.Request(arguments));
-  if (flags.request.count_only && context.options().format != "fields" &&
-      context.options().format != "json") {
-    return BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`");
-  }
-  SecondsByLease left;
-  CAIRN_RETURN_IF_ERROR(context.Prepare({.value_only = flags.request.value_only,
-                                         .keys_only = flags.request.keys_only,
-                                         .pretty = flags.pretty,
-                                         .seconds_left = &left}));
-  const bool whole_keys = !flags.request.value_only && !flags.request.keys_only;
-  if (flags.stream) {
-    return StreamRange(context, request, [&](const pb::RangeResponse& chunk) {
-      if (flags.pretty && whole_keys) AddLeaseTimes(context, chunk, left);
-      return context.Write(context.printer().GetChunk(chunk));
-    });
-  }
-  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
-                         context.client().kv().Get(request, context.call_options()));
-  if (flags.pretty && whole_keys) AddLeaseTimes(context, response, left);
-  // Under `docker exec -t` or `ssh -t` a script has a terminal too, and would read the hint as the result.
-  if (response.count() == 0 && request.range_end().empty() && whole_keys)
-    MaybeHintAtPrefix(context, request.key(), request.revision());
-  return context.Write(context.printer().Get(response));
+  CAIRN_ASSIGN_OR_RETURN(pb::RangeRequest request, flags.request.Request(arguments));
+  CAIRN_RETURN_IF_ERROR(CheckGetOutput(context.options().format, flags));
+  return RangePrinter(context, flags, std::move(request)).Run();
 }
 
 }  // namespace

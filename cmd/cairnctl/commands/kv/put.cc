@@ -3,7 +3,6 @@
 #include <absl/functional/function_ref.h>
 #include <fmt/format.h>
 
-#include <cerrno>
 #include <cstdio>
 #include <deque>
 #include <string>
@@ -18,7 +17,6 @@
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/pipeline.h"
-#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -61,6 +59,7 @@ absl::StatusOr<InputFile> OpenValidated(const std::string& path, InputLineReader
     if (put.value.empty() || !std::exchange(is_first, false) || !IsTitleRow(put)) return absl::OkStatus();
     return BadArguments(fmt::format("line {} is a title row: remove it, and any caption above it", number));
   });
+  CAIRN_RETURN_IF_ERROR(file.status());
   if (!status.ok())
     return BadArguments(fmt::format("{}. Nothing was written (--raw loads exact bytes)", MessageOf(status)));
   CAIRN_RETURN_IF_ERROR(file.Rewind());
@@ -112,7 +111,7 @@ constexpr Usage kPutUsage = {
     .arguments = "<key> [value]",
     .summary = "Puts the given key into the store",
     .details =
-        "Without a value it is read from standard input, to its end and byte for byte.\n"
+        "Without a value it is read from standard input, byte for byte and up to 128 MiB.\n"
         "A value that begins with a dash needs -- before it.\n"
         "If the condition of an --if flag does not hold, nothing is written and the exit code is 1.\n"
         "A file has a key, a tab and its value on each line. Its lines take effect in their order,\n"
@@ -131,14 +130,12 @@ constexpr Usage kPutUsage = {
         "cairnctl put --from-file keys.tsv     many at once, in the order of the lines",
 };
 
-absl::StatusOr<std::string> ReadAll(std::FILE* file) {
-  std::string text;
-  char buffer[64 << 10];
-  while (const std::size_t count = std::fread(buffer, 1, sizeof(buffer), file)) text.append(buffer, count);
-  if (std::ferror(file) != 0) {
-    return BadArguments(fmt::format("cannot read the value from standard input: {}", ErrnoText(errno)));
-  }
-  return text;
+absl::StatusOr<std::string> ReadValueFromStdin() {
+  CAIRN_ASSIGN_OR_RETURN(InputFile input, InputFile::Open("-"));
+  absl::StatusOr<std::string> value = input.ReadRest(kMaxRequestInputBytes, "the value from standard input");
+  if (absl::IsOutOfRange(value.status()))
+    return BadInput(fmt::format("nothing was written: {}", MessageOf(value.status())));
+  return value;
 }
 
 struct PutCommandFlags {
@@ -212,7 +209,7 @@ absl::Status RunPut(CommandContext& context, const Arguments& arguments, const P
   std::vector<std::string> words = arguments;
   if (flags.request.WantsInput(words)) {
     context.ReserveStdin();
-    CAIRN_ASSIGN_OR_RETURN(std::string value, ReadAll(stdin));
+    CAIRN_ASSIGN_OR_RETURN(std::string value, ReadValueFromStdin());
     words.push_back(std::move(value));
   }
   CAIRN_ASSIGN_OR_RETURN(const pb::PutRequest request, flags.request.Request(words));

@@ -82,7 +82,7 @@ KeySpan FromKeySpan(const std::string& key) {
 
 void GetFlags::AddTo(FlagSet& flags) {
   flags.Add("consistency", &consistency, "l: linearizable; s: serializable, may be stale", {"l", "s"})
-      .Add("count-only", &count_only, "get only the count; needs --write-out=fields or json")
+      .Add("count-only", &count_only, "get only the count; needs --write-out=fields, json or jsonl")
       .Add("from-key", &from_key, "get keys that are greater than or equal to the given key")
       .Add("keys-only", &keys_only, "get only the keys")
       .Add("limit", &limit, "maximum number of results; 0: all")

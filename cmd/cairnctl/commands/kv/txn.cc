@@ -2,12 +2,14 @@
 
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <charconv>
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/cli/input_limits.h"
 #include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/output/go_text.h"
@@ -131,7 +133,8 @@ constexpr Usage kTxnUsage = {
         "they all\n"
         "hold; requests to run otherwise. Comparisons: value(\"key\") = \"text\"; version, create, mod with "
         "a number;\n"
-        "operators = != < >. Requests: get, put, del with their flags.",
+        "operators = != < >. Requests: get, put, del with their flags.\n"
+        "If a comparison does not hold, the exit code is 10. Text after the third part is an error.",
     .examples =
         "cairnctl txn -i      asks for the parts\n"
         "cairnctl txn <<'END'\n"
@@ -152,22 +155,64 @@ struct TxnFlags {
   }
 };
 
+// The lines of standard input, up to the limits of a transaction.
+class TxnInput {
+ public:
+  std::optional<std::string> NextComplete() { return Count(reader_.NextComplete()); }
+
+  // One empty line too many moves requests to the wrong part, and the last ones behind the third.
+  absl::Status CheckNothingFollows() {
+    // A person, or a program that keeps its pipe open, is waiting for the result.
+    const int wait_ms = isatty(STDIN_FILENO) != 0 ? 0 : 1000;
+    while (reader_.HasInput(wait_ms)) {
+      const std::optional<std::string> line = Count(reader_.Next());
+      if (!line) break;
+      if (kv::TrimSpace(*line).empty()) continue;
+      return BadInput(
+          fmt::format("line {} follows the third part, so nothing was run; each empty line ends a part",
+                      reader_.number()));
+    }
+    return status();
+  }
+
+  [[nodiscard]] absl::Status status() const { return reader_.status().ok() ? status_ : reader_.status(); }
+
+ private:
+  std::optional<std::string> Count(std::optional<std::string> line) {
+    if (!line) return line;
+    bytes_ += line->size();
+    if (bytes_ <= kMaxRequestInputBytes && reader_.number() <= kMaxTxnLines) return line;
+    status_ = BadInput(fmt::format("the transaction is longer than {} lines or {} MiB", kMaxTxnLines,
+                                   kMaxRequestInputBytes >> 20));
+    return std::nullopt;
+  }
+
+  InputLineReader reader_{stdin};
+  std::size_t bytes_ = 0;
+  absl::Status status_;
+};
+
 absl::Status RunTxn(CommandContext& context, const Arguments& arguments, const TxnFlags& flags) {
   if (!arguments.empty()) return BadArguments("txn command does not accept argument");
   context.ReserveStdin();
   CAIRN_RETURN_IF_ERROR(context.Prepare());
-  InputLineReader input(stdin);
+  TxnInput input;
   const absl::StatusOr<pb::TxnRequest> request =
       ReadTxn([&] { return input.NextComplete(); },
               [&](std::string_view title) {
                 // A failure to print the prompt does not affect the exit code.
                 if (flags.interactive) context.Out(std::string(title) + "\n").IgnoreError();
               });
-  if (!input.status().ok()) return input.status();
-  if (!request.ok()) return request.status();
+  CAIRN_RETURN_IF_ERROR(input.status());
+  CAIRN_RETURN_IF_ERROR(request.status());
+  CAIRN_RETURN_IF_ERROR(input.CheckNothingFollows());
   CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response,
                          context.client().kv().Txn(*request, context.call_options()));
-  return context.Write(context.printer().Txn(response));
+  CAIRN_RETURN_IF_ERROR(context.Write(context.printer().Txn(response)));
+  if (response.succeeded() || context.options().has_etcd_name()) return absl::OkStatus();
+  return NotMet(request->failure().empty()
+                    ? "a comparison does not hold, so nothing was run"
+                    : "a comparison does not hold, so only the failure requests were run");
 }
 
 }  // namespace

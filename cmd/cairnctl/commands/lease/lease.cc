@@ -9,6 +9,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/cli/stray_arguments.h"
 #include "cmd/cairnctl/cli/ttl.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
@@ -118,7 +119,8 @@ constexpr Usage kLeaseListUsage = {
     .examples = "cairnctl lease list",
 };
 
-absl::Status RunLeaseList(CommandContext& context, const Arguments& /*arguments*/) {
+absl::Status RunLeaseList(CommandContext& context, const Arguments& arguments) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   const absl::StatusOr<pb::LeaseLeasesResponse> response =
       context.client().lease().List(context.call_options());
@@ -131,12 +133,11 @@ constexpr Usage kLeaseKeepAliveUsage = {
     .arguments = "<leaseID>",
     .summary = "Keeps leases alive (renew)",
     .details =
-        "Renews the lease every third of its TTL until it is interrupted or the lease is gone. When its "
-        "member dies,\n"
-        "it fails over to another endpoint, if more than one was given; when no member responds for a "
-        "TTL, "
-        "it "
-        "fails.",
+        "Renews the lease every third of its TTL until it is interrupted. When its member dies, it fails "
+        "over\n"
+        "to another endpoint, if more than one was given. It exits with 2 when the lease is gone, or when "
+        "no\n"
+        "member responds for a TTL.",
     .examples =
         "cairnctl lease keep-alive 32695410dcc0ca06\n"
         "cairnctl lease keep-alive 32695410dcc0ca06 --once   renews it once",
@@ -160,8 +161,11 @@ class KeepAliveRunner {
     const absl::Status end = WaitForEnd();
     keep_alive->Stop();
     if (absl::IsAborted(end)) return ExitWith(kError);
-    if (absl::IsNotFound(end)) return context_.Write(context_.printer().LeaseGone(lease_));
-    return BadConnection(end);
+    if (!absl::IsNotFound(end)) return BadConnection(end);
+    CAIRN_RETURN_IF_ERROR(context_.Write(context_.printer().LeaseGone(lease_)));
+    if (context_.options().has_etcd_name()) return absl::OkStatus();
+    return BadConnection(
+        absl::NotFoundError(fmt::format("lease {:016x} is gone, and so are its keys", lease_)));
   }
 
  private:

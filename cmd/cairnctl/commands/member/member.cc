@@ -6,6 +6,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/cli/stray_arguments.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
 #include "cmd/cairnctl/commands/member/new_member.h"
@@ -27,8 +28,9 @@ constexpr Usage kMemberListUsage = {
         "cairnctl member list -w table",
 };
 
-absl::Status RunMemberList(CommandContext& context, const Arguments& /*arguments*/,
+absl::Status RunMemberList(CommandContext& context, const Arguments& arguments,
                            const MemberListFlags& flags) {
+  CAIRN_RETURN_IF_ERROR(RejectStrayArguments(context, arguments));
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListRequest request, flags.Request());
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse response,

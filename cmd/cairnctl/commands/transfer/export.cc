@@ -10,6 +10,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/commands/transfer/base64_evidence.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/json_line.h"
 #include "raft/base/status.h"
@@ -207,6 +208,8 @@ class KeyExporter {
         return BadArguments(fmt::format("the key {} is empty without its prefix", Quoted(kv.key())));
       JsonLine line;
       line.Bytes("key", key).Bytes("value", kv.value());
+      // By this field, `import` knows that the line is ours, and its strings are text.
+      if (IsBase64OfText(key) || IsBase64OfText(kv.value())) line.Number("revision", kv.mod_revision());
       if (kv.lease() != 0) {
         CAIRN_ASSIGN_OR_RETURN(const std::int64_t ttl, SecondsLeft(context, kv.lease()));
         line.Lease(kv.lease()).Number("ttl", ttl);

@@ -38,6 +38,7 @@ constexpr Usage kImportUsage = {
         "first, and then writes it in several transactions. Overwrites existing keys and deletes none; "
         "`undo`\n"
         "takes an import back.\n"
+        "A file of plain objects whose keys or values all look like base64 is rejected without --base64.\n"
         "A leased key keeps its lease if the cluster has it. Otherwise it gets a new one, which expires "
         "after\n"
         "the time that was left at the export. A key is left out if the file gives no such time, or if it "
@@ -59,6 +60,14 @@ struct ImportFlags {
   std::string prefix;
   std::string destination;
   std::string leases = "keep";
+  std::string base64;
+
+  // Null for an unknown value.
+  [[nodiscard]] std::optional<Base64Fields> Base64() const {
+    if (base64 == "all") return Base64Fields::kAll;
+    if (base64 == "values") return Base64Fields::kValues;
+    return base64.empty() || base64 == "none" ? std::optional(Base64Fields::kNone) : std::nullopt;
+  }
 
   void AddTo(FlagSet& flags) {
     flags.Add("dry-run", &dry_run, "list the keys to create (+), change (~) and skip (!), and write nothing")
@@ -67,6 +76,9 @@ struct ImportFlags {
         .Add("prefix", &prefix, "import only the keys with this prefix")
         .Add("dest-prefix", &destination,
              "replace --prefix by this one; without --prefix, put it before each key")
+        .Add("base64", &base64,
+             "what to decode in objects that do not show their format: none, values or all",
+             {"none", "values", "all"})
         .Add("leases", &leases,
              "keep: leased keys expire; drop: they become permanent; skip: they are left out",
              {"keep", "drop", "skip"});
@@ -82,17 +94,7 @@ class KeyImporter {
     CAIRN_RETURN_IF_ERROR(CheckUsage(context.options().format, arguments));
     if (!context.flags().IsSet("dest-prefix")) flags_.destination = flags_.prefix;
     CAIRN_ASSIGN_OR_RETURN(InputFile file, InputFile::OpenText(arguments.empty() ? "-" : arguments[0]));
-    KeyRecord largest;
-    const absl::Status checked = ForEachRecord(file, "Checking", [&largest](KeyRecord& record) {
-      if (record.key.size() + record.value.size() > largest.key.size() + largest.value.size())
-        largest = record;
-      return absl::OkStatus();
-    });
-    if (!checked.ok()) return BadInput(fmt::format("{}. Nothing was written", MessageOf(checked)));
-    if (file.size() == 0)
-      return BadInput("the input is empty, as after an export that failed before its first key");
-    if (losses_.limited)
-      return BadInput("the dump was made with --limit, and lacks the further keys. Nothing was written");
+    CAIRN_ASSIGN_OR_RETURN(const KeyRecord largest, CheckFile(file));
     if (losses_.consul_flags > 0)
       context.Err(
           fmt::format("Warning: Consul's flags of {} are not imported.\n", KeyCount(losses_.consul_flags)));
@@ -133,12 +135,37 @@ class KeyImporter {
       return BadArguments("import needs one file, or its input from a pipe");
     if (flags_.leases != "keep" && flags_.leases != "drop" && flags_.leases != "skip")
       return BadFeature("--leases takes keep, drop or skip");
+    if (!flags_.Base64()) return BadFeature("--base64 takes none, values or all");
     if (flags_.pretty && !flags_.dry_run) return BadArguments("--pretty needs --dry-run");
     // Elsewhere --prefix is a switch, so `--prefix --dry-run` is an easy mistake.
     if (flags_.prefix == "--dry-run" || flags_.destination == "--dry-run")
       return BadArguments("--prefix and --dest-prefix need a value");
     if (format == "simple" || (!flags_.dry_run && format.starts_with("json"))) return absl::OkStatus();
     return BadFeature("import supports the output formats simple, json and jsonl, and a dry run only simple");
+  }
+
+  // The first pass. Returns the largest record, and leaves the file at its start.
+  absl::StatusOr<KeyRecord> CheckFile(InputFile& file) {
+    KeyRecord largest;
+    const absl::Status checked = ForEachRecord(file, "Checking", [&largest](KeyRecord& record) {
+      if (record.key.size() + record.value.size() > largest.key.size() + largest.value.size())
+        largest = record;
+      return absl::OkStatus();
+    });
+    CAIRN_RETURN_IF_ERROR(file.status());
+    if (!checked.ok()) return BadInput(fmt::format("{}. Nothing was written", MessageOf(checked)));
+    CAIRN_RETURN_IF_ERROR(file.Rewind());
+    if (file.size() == 0)
+      return BadInput("the input is empty, as after an export that failed before its first key");
+    if (losses_.limited)
+      return BadInput("the dump was made with --limit, and lacks the further keys. Nothing was written");
+    if (losses_.likely_base64 == Base64Fields::kNone || !flags_.base64.empty()) return largest;
+    const bool keys_too = losses_.likely_base64 == Base64Fields::kAll;
+    return BadInput(
+        fmt::format("the {} look like base64, as in {}. Nothing was written: --base64 {}, and --base64 none "
+                    "stores them as they are",
+                    keys_too ? "keys" : "values", keys_too ? "etcdctl's JSON" : "a file for Consul",
+                    keys_too ? "all decodes keys and values" : "values decodes them"));
   }
 
   absl::Status CheckNoneLeftOut(const ImportWriter::Totals& totals) const {
@@ -153,7 +180,6 @@ class KeyImporter {
   // Visits the records that the flags select, as they are to be written. An empty `step` shows no progress.
   absl::Status ForEachRecord(InputFile& file, std::string_view step,
                              absl::FunctionRef<absl::Status(KeyRecord&)> visit) {
-    CAIRN_RETURN_IF_ERROR(file.Rewind());
     ProgressBar bar(step, step.empty() ? 0 : file.size());
     unselected_ = 0;
     const auto select = [&](KeyRecord& record) {
@@ -171,7 +197,8 @@ class KeyImporter {
       }
       return visit(record);
     };
-    CAIRN_ASSIGN_OR_RETURN(losses_, ReadRecords(file.get(), select));
+    CAIRN_ASSIGN_OR_RETURN(losses_,
+                           ReadRecords(file.get(), select, flags_.Base64().value_or(Base64Fields::kNone)));
     return absl::OkStatus();
   }
 

@@ -13,6 +13,8 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/cli/ttl.h"
+#include "cmd/cairnctl/commands/transfer/base64_evidence.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/saved_text.h"
@@ -22,18 +24,18 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr std::uint64_t kRecordTtlMax = 9'000'000'000;  // The servers' limit.
-constexpr std::uint64_t kMaxTokenBytes = 256 << 20;     // Escapes make a value up to six times as long.
+constexpr std::int64_t kRecordTtlMax = 9'000'000'000;  // The servers' limit.
+constexpr std::uint64_t kMaxTokenBytes = 256 << 20;    // Escapes make a value up to six times as long.
 constexpr int kMaxRecordDepth = 64;
 
 // The first ten are read. `get`, `watch` and `history` print the others, which a put cannot set.
 constexpr std::string_view kRecordFields[] = {
-    "key",     "value",     "key_base64", "value_base64", "lease",    "ttl",
-    "flags",   "namespace", "partition",  "type",         "revision", "create_revision",
-    "version", "time",      "user",       "user_base64",  "previous", "kubernetes"};
+    "key",       "value",       "key_base64", "value_base64", "lease",           "ttl",     "flags",
+    "namespace", "partition",   "type",       "revision",     "create_revision", "version", "time",
+    "user",      "user_base64", "previous",   "kubernetes",   "watch_from"};
 constexpr std::string_view kResponseKeyFields[] = {"key",          "value",  "lease", "create_revision",
                                                    "mod_revision", "version"};
-constexpr std::string_view kResponseFields[] = {"header", "kvs", "more", "count"};
+constexpr std::string_view kResponseFields[] = {"header", "kvs", "more", "count", "watch_from"};
 
 absl::Status UnknownRecordField(const std::string& name) {
   if (name == "error") return BadInput("the export failed here, so the file is incomplete");
@@ -89,11 +91,15 @@ class RecordFields {
   // so that text which somebody has decoded or added is seldom taken for base64.
   absl::StatusOr<std::string> Decoded(std::string_view name, std::string_view tool) {
     const Field* const field = Find(name);
-    std::string bytes;
-    if (field == nullptr ||
-        (field->is_string && absl::Base64Unescape(field->text, &bytes) && Base64(bytes) == field->text))
-      return bytes;
-    return BadInput(fmt::format(R"("{}" is not base64, as it has to be in the format of {})", name, tool));
+    if (field == nullptr) return std::string();
+    if (auto bytes = DecodeCanonicalBase64(field->text); bytes && field->is_string) return *std::move(bytes);
+    return BadInput(fmt::format(R"("{}" is not base64, as it has to be for {})", name, tool));
+  }
+
+  // REQUIRES: the names are kRecordFields.
+  bool ShowsFormat() {
+    return std::ranges::any_of(std::array{"revision", "flags", "key_base64", "value_base64"},
+                               [this](const char* name) { return Find(name) != nullptr; });
   }
 
  private:
@@ -115,27 +121,31 @@ absl::Status ReadRecordLease(RecordFields& fields, KeyRecord& record) {
     record.lease = *id;
   }
   if (const auto* const ttl = fields.Find("ttl")) {
-    const std::uint64_t seconds = ParseUint(ttl->is_string ? "" : ttl->text, 10).value_or(UINT64_MAX);
-    if (seconds > kRecordTtlMax)
-      return BadInput(fmt::format(R"("ttl" must be a whole number of seconds, up to {})", kRecordTtlMax));
-    record.ttl = static_cast<std::int64_t>(seconds);
+    const std::optional<std::chrono::seconds> time = ParseTtl(ttl->text);
+    if (!time || time->count() < 0 || time->count() > kRecordTtlMax)
+      return BadInput(fmt::format(R"("ttl" must be {}, up to {} seconds)", kTtlForms, kRecordTtlMax));
+    record.ttl = time->count();
     if (record.ttl == 0 && record.lease == 0)
       return BadInput(R"("ttl" is 0; leave it out for a key that does not expire)");
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<KeyRecord> RecordOf(RecordFields& fields, RecordLosses& losses) {
+absl::StatusOr<KeyRecord> RecordOf(RecordFields& fields, Base64Fields base64, RecordLosses& losses) {
+  constexpr std::string_view kFlag = "--base64";
   if (const auto* const type = fields.Find("type"); type != nullptr && type->text != "PUT")
     return BadInput("the type is not PUT; import deletes no keys");
   KeyRecord record;
-  CAIRN_ASSIGN_OR_RETURN(record.key, fields.TakeBytes("key", "key_base64"));
+  CAIRN_ASSIGN_OR_RETURN(record.key, base64 == Base64Fields::kAll ? fields.Decoded("key", kFlag)
+                                                                  : fields.TakeBytes("key", "key_base64"));
   if (const auto* const flags = fields.Find("flags");
       flags != nullptr && fields.Find("value_base64") == nullptr) {
     if (flags->is_string || !ParseUint(flags->text, 10).ok())
       return BadInput(R"("flags" must be a whole number, as in Consul's format, whose values are base64)");
     if (flags->text != "0") ++losses.consul_flags;
     CAIRN_ASSIGN_OR_RETURN(record.value, fields.Decoded("value", "`consul kv export`"));
+  } else if (base64 != Base64Fields::kNone) {
+    CAIRN_ASSIGN_OR_RETURN(record.value, fields.Decoded("value", kFlag));
   } else {
     CAIRN_ASSIGN_OR_RETURN(record.value, fields.TakeBytes("value", "value_base64"));
   }
@@ -192,8 +202,8 @@ struct RecordInput {
 // Takes the events of the JSON library's parser, for one outermost object at a time.
 class RecordParser {
  public:
-  RecordParser(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit)
-      : input_{.file = file}, visit_(visit) {}
+  RecordParser(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit, Base64Fields base64)
+      : input_{.file = file}, visit_(visit), base64_(base64) {}
 
   absl::StatusOr<RecordLosses> Run() {
     while (FindObject()) {
@@ -203,6 +213,8 @@ class RecordParser {
     }
     if (std::ferror(input_.file) != 0) return BadInput("cannot read the input: " + ErrnoText(errno));
     CAIRN_RETURN_IF_ERROR(status_);
+    if (value_evidence_.likely()) losses_.likely_base64 = Base64Fields::kValues;
+    if (key_evidence_.likely()) losses_.likely_base64 = Base64Fields::kAll;
     return losses_;
   }
 
@@ -309,20 +321,30 @@ class RecordParser {
     if (is_response_) {
       has_response_values_ = has_response_values_ == true || fields_->Find("value") != nullptr;
     } else if (const bool has_flags = fields_->Find("flags") != nullptr;
-               std::exchange(array_is_consul_, has_flags) == !has_flags && in_array_) {
+               std::exchange(array_is_consul_, has_flags) == !has_flags && in_array_ &&
+               base64_ == Base64Fields::kNone) {
       // Consul also decodes an object that lacks its flags.
-      return Fail(R"(only some objects have Consul's "flags", so it is unclear which values are base64)");
+      return Fail(
+          R"(only some objects have Consul's "flags", so it is unclear which values are base64; --base64 values decodes all)");
     }
     if (!is_response_ && !HasFirstScope()) {
       return Fail(
           R"(its Consul "namespace" or "partition" differs from the first object's; export each apart, and import it with its own --dest-prefix)");
     }
-    absl::StatusOr<KeyRecord> record = is_response_ ? ResponseKeyOf(*fields_) : RecordOf(*fields_, losses_);
+    absl::StatusOr<KeyRecord> record = is_response_ ? ResponseKeyOf(*fields_) : TakeRecord();
     if (!record.ok()) return Check(record.status());
     if (record->key.empty()) return Fail("the key is empty");
     record->position = position_;
     status_ = visit_(*record);
     return status_.ok();
+  }
+
+  absl::StatusOr<KeyRecord> TakeRecord() {
+    if (fields_->ShowsFormat()) return RecordOf(*fields_, Base64Fields::kNone, losses_);
+    CAIRN_ASSIGN_OR_RETURN(KeyRecord record, RecordOf(*fields_, base64_, losses_));
+    if (base64_ != Base64Fields::kAll) key_evidence_.Add(record.key);
+    if (base64_ == Base64Fields::kNone) value_evidence_.Add(record.value);
+    return record;
   }
 
   // Consul Enterprise has a key space for each partition and namespace, whose keys would overwrite each
@@ -346,6 +368,9 @@ class RecordParser {
 
   RecordInput input_;
   const absl::FunctionRef<absl::Status(KeyRecord&)> visit_;
+  const Base64Fields base64_;
+  Base64Evidence key_evidence_;
+  Base64Evidence value_evidence_;
   absl::Status status_;
   RecordLosses losses_;
   RecordPosition position_{.line = 0};
@@ -367,8 +392,9 @@ std::string RecordPosition::Text() const {
   return in_line == 1 ? fmt::format("line {}", line) : fmt::format("line {}, object {}", line, in_line);
 }
 
-absl::StatusOr<RecordLosses> ReadRecords(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit) {
-  return RecordParser(file, visit).Run();
+absl::StatusOr<RecordLosses> ReadRecords(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit,
+                                         Base64Fields base64) {
+  return RecordParser(file, visit, base64).Run();
 }
 
 }  // namespace cairn::ctl

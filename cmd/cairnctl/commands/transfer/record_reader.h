@@ -28,10 +28,14 @@ struct KeyRecord {
   std::int64_t dropped_lease = 0;  // The file's, if the user has asked to take the key from it.
 };
 
+// Which fields are base64 in an object that has nothing to show its format.
+enum class Base64Fields : std::uint8_t { kNone, kValues, kAll };
+
 // What a file has that an import loses.
 struct RecordLosses {
-  std::int64_t consul_flags = 0;  // The keys whose flags are not 0.
-  bool limited = false;           // The last response of etcdctl lacks keys of its range.
+  Base64Fields likely_base64 = Base64Fields::kNone;  // Of the fields that were read as text.
+  std::int64_t consul_flags = 0;                     // The keys whose flags are not 0.
+  bool limited = false;                              // The last response of etcdctl lacks keys of its range.
 };
 
 // Reads the input of `import`, and holds one key at a time. Objects follow each other or stand in arrays,
@@ -41,8 +45,10 @@ struct RecordLosses {
 // - Consul's has "flags", and its values are base64.
 // - etcdctl's is one object for a whole response, with base64 keys and values in "kvs".
 //
-// Any other field is an error, because it shows that the file is another tool's, whose values may be base64.
+// An object without "revision", "flags" or a base64 field may be any tool's, and is decoded as `base64` says.
+// An unknown field is an error, because it shows that the file is another tool's, whose values may be base64.
 // An error names the line, but quotes no value, which may be a secret. One of `visit` is returned as it is.
-absl::StatusOr<RecordLosses> ReadRecords(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit);
+absl::StatusOr<RecordLosses> ReadRecords(std::FILE* file, absl::FunctionRef<absl::Status(KeyRecord&)> visit,
+                                         Base64Fields base64 = Base64Fields::kNone);
 
 }  // namespace cairn::ctl

@@ -201,7 +201,7 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "get",
        .names = {"consistency", "count-only", "from-key", "keys-only", "limit", "max-create-rev",
                  "max-mod-rev", "min-create-rev", "min-mod-rev", "order", "prefix", "print-value-only", "rev",
-                 "sort-by", "stream", "pretty"}},  // The last two are ours.
+                 "sort-by", "stream", "pretty", "must-exist", "summary"}},  // The last four are ours.
       // The file, the TTL and the conditions are ours.
       {.path = "put",
        .names = {"from-file", "ignore-lease", "ignore-value", "lease", "prev-kv", "raw", "ttl", "if-absent",

@@ -10,13 +10,18 @@
 namespace {
 
 // The records before the first error.
-std::vector<cairn::ctl::KeyRecord> ReadRecords(std::string text) {
+std::vector<cairn::ctl::KeyRecord> ReadRecords(
+    std::string text, cairn::ctl::Base64Fields base64 = cairn::ctl::Base64Fields::kNone) {
   std::FILE* const file = fmemopen(text.data(), text.size(), "r");
   std::vector<cairn::ctl::KeyRecord> records;
-  cairn::ctl::ReadRecords(file, [&](const cairn::ctl::KeyRecord& record) {
-    records.push_back(record);
-    return absl::OkStatus();
-  }).IgnoreError();
+  cairn::ctl::ReadRecords(
+      file,
+      [&](const cairn::ctl::KeyRecord& record) {
+        records.push_back(record);
+        return absl::OkStatus();
+      },
+      base64)
+      .IgnoreError();
   std::fclose(file);
   return records;
 }
@@ -34,6 +39,10 @@ void CheckRoundTrip(const std::string& key, const std::string& value, std::int64
   CAIRN_ASSERT(others.size() == 2 && others[0].key == key && others[0].value == value &&
                    others[0].lease == lease && others[1].value == value,
                "misread: {}", dump);
+  const std::string picked = fmt::format(R"({{"key":"{}","value":"{}"}})", key64, value64);
+  const auto decoded = ReadRecords(picked, cairn::ctl::Base64Fields::kAll);
+  CAIRN_ASSERT(decoded.size() == 1 && decoded[0].key == key && decoded[0].value == value, "misread: {}",
+               picked);
   CAIRN_ASSERT(read[1].key == key && read[1].value == value && read[1].lease == lease, "misread: {}", line);
 }
 
