@@ -2,6 +2,7 @@
 cairn_library(cairnctl_parts
   SOURCES cli/child_process.cc cli/command_context.cc cli/destination.cc cli/endpoint_set.cc cli/etcd_names.cc cli/exit_code.cc
           cli/flags.cc cli/global_options.cc cli/help.cc cli/input_file.cc cli/invocation.cc cli/line_reader.cc cli/password.cc
+          cli/guard_channel.cc cli/guard_process.cc cli/guarded_command.cc cli/process_tree.cc cli/reader_monitor.cc
           cli/signals.cc cli/suggested_command.cc cli/ttl.cc
           commands/cluster.cc commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
           commands/auth/auth.cc commands/auth/cert.cc commands/auth/role.cc commands/auth/user.cc
@@ -17,8 +18,8 @@ cairn_library(cairnctl_parts
           commands/kv/compaction.cc commands/kv/del.cc commands/kv/edit.cc commands/kv/get.cc commands/kv/key_levels.cc
           commands/kv/ls.cc commands/kv/mirror.cc commands/kv/put.cc commands/kv/put_line.cc commands/kv/requests.cc
           commands/kv/txn.cc
-          commands/kv/watch.cc
-          commands/lease/lease.cc commands/lease/lock.cc
+          commands/kv/watch.cc commands/kv/watch_runner.cc
+          commands/lease/elect.cc commands/lease/holder.cc commands/lease/lease.cc commands/lease/lock.cc
           commands/member/cluster_resize.cc commands/member/member.cc
           commands/member/member_arguments.cc commands/member/member_replace.cc commands/member/new_member.cc
           commands/member/replace_planner.cc

@@ -45,28 +45,33 @@ std::string StartErrorText(const std::string& program, const std::vector<std::st
   return text;
 }
 
+absl::Status StartChild(jepsen::Process& child) {
+  absl::Status status = child.Start();
+  if (child.spawn_errno() == 0) return status;
+  const jepsen::ProcessOptions& options = child.options();
+  return StartError(options.command[0], options.environment, child.spawn_errno());
+}
+
+}  // namespace
+
 ChildExit ToChildExit(int status) {
   if (WIFSIGNALED(status)) {
     const int signal = WTERMSIG(status);
     const char* known = sigdescr_np(signal);  // Null for unnamed signals.
     return {.code = 128 + signal,
+            .signal = signal,
             .text = fmt::format(
                 "signal: {}{}",
                 known == nullptr ? fmt::format("signal {}", signal) : absl::AsciiStrToLower(known),
                 WCOREDUMP(status) ? " (core dumped)" : "")};
   }
   const int code = WEXITSTATUS(status);
-  return {.code = code, .text = code == 0 ? "" : fmt::format("exit status {}", code)};
+  return {.code = code, .signal = 0, .text = code == 0 ? "" : fmt::format("exit status {}", code)};
 }
 
-absl::Status StartChild(jepsen::Process& child) {
-  absl::Status status = child.Start();
-  if (child.spawn_errno() == 0) return status;
-  const jepsen::ProcessOptions& options = child.options();
-  return absl::UnknownError(StartErrorText(options.command[0], options.environment, child.spawn_errno()));
+absl::Status StartError(const std::string& program, const std::vector<std::string>& variables, int error) {
+  return absl::UnknownError(StartErrorText(program, variables, error));
 }
-
-}  // namespace
 
 absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command,
                                     const std::vector<std::string>& variables, const std::string& log) {

@@ -16,6 +16,8 @@ enum ExitCode : int {
   kInterrupted = 5,    // The server ended a watch.
   kDamaged = 6,        // cairn only: a check found damage or divergence.
   kProblemsFound = 7,  // cairn only: `doctor` or `migrate check` found a warning or worse.
+  kTimedOut = 8,       // cairn only: the --timeout of `watch`, `lock` or `elect` has passed.
+  kLockLost = 9,       // cairn only: `lock` or `elect` has lost its key.
   kNotMet = 10,        // cairn only: a comparison of `txn` did not hold, or `get --must-exist` found no key.
   kBadArguments = 128,
 };

@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include <atomic>
+#include <cerrno>
 #include <csignal>
 #include <tuple>
 
@@ -13,11 +14,15 @@
 namespace cairn::ctl {
 namespace {
 
-sigset_t Signals() {
+sigset_t Signals(std::initializer_list<int> more) {
   sigset_t set;
   sigemptyset(&set);
   sigaddset(&set, SIGINT);
   sigaddset(&set, SIGTERM);
+  for (const int signal : more) {
+    struct sigaction action{};
+    if (sigaction(signal, nullptr, &action) == 0 && action.sa_handler != SIG_IGN) sigaddset(&set, signal);
+  }
   return set;
 }
 
@@ -25,9 +30,10 @@ std::atomic<int> deferred_signal = 0;
 
 }  // namespace
 
-InterruptHandler::InterruptHandler() {
-  const sigset_t set = Signals();
-  const int error = pthread_sigmask(SIG_BLOCK, &set, nullptr);
+InterruptHandler::InterruptHandler(std::initializer_list<int> more,
+                                   std::function<void(const siginfo_t&)> on_signal)
+    : signals_(Signals(more)), on_signal_(std::move(on_signal)) {
+  const int error = pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
   CAIRN_ASSERT(error == 0, "cannot block signals: error {}", error);
   thread_ = Thread("ctl-signals", [this](const std::stop_token& ending) { Run(ending); });
 }
@@ -35,12 +41,15 @@ InterruptHandler::InterruptHandler() {
 void InterruptHandler::Run(const std::stop_token& ending) {
   // The signal goes only to this thread, which has blocked it.
   const std::stop_callback wake(ending, [self = pthread_self()] { pthread_kill(self, SIGTERM); });
-  const sigset_t set = Signals();
   while (!ending.stop_requested()) {
-    int signal = 0;
-    const int error = sigwait(&set, &signal);
-    CAIRN_ASSERT(error == 0, "cannot wait for signals: error {}", error);
-    if (!ending.stop_requested()) source_.request_stop();
+    siginfo_t signal{};
+    if (sigwaitinfo(&signals_, &signal) < 0) {
+      CAIRN_ASSERT(errno == EINTR, "cannot wait for signals: error {}", errno);
+    } else if (!ending.stop_requested()) {
+      last_signal_ = signal.si_signo;
+      if (on_signal_) on_signal_(signal);
+      source_.request_stop();
+    }
   }
 }
 
@@ -55,6 +64,14 @@ void InterruptHandler::WaitOr(const std::stop_token& other) const {
   const std::stop_callback on_other(other, end);
   const absl::MutexLock lock(&mu);
   mu.Await(absl::Condition(&over));
+}
+
+void DieOf(int signal) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, signal);
+  pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+  std::ignore = std::raise(signal);
 }
 
 DeferredSignals::DeferredSignals() {

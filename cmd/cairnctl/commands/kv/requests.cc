@@ -227,7 +227,8 @@ bool ExceedsMemberLimits(const absl::Status& status) {
 }
 
 void WatchFlags::AddTo(FlagSet& flags) {
-  flags.Add("prefix", &prefix, "watch all keys with this prefix")
+  flags.Add("initial", &initial, "print the present keys first, as PUT events, oldest first")
+      .Add("prefix", &prefix, "watch all keys with this prefix")
       .Add("prev-kv", &prev_kv, "show keys as they were before, too")
       .Add("progress-notify", &progress_notify, "request periodic progress notifications")
       .Add("rev", &revision, "revision to start from; 0: the next change");
@@ -266,6 +267,9 @@ absl::StatusOr<WatchPlan> MakeWatchPlan(const WatchFlags& flags, const FlagSet::
   if (keys.empty() || keys.size() > 2) return BadArguments("bad number of arguments");
   if (keys.size() == 2 && flags.prefix)
     return BadArguments("`range_end` and `--prefix` are mutually exclusive");
+  if (flags.initial && flags.revision != 0)
+    return BadArguments("`--initial` and `--rev` are mutually exclusive");
+  plan.initial = flags.initial;
   KeySpan span{.key = keys[0], .end = keys.size() == 2 ? keys[1] : ""};
   if (flags.prefix) span = PrefixSpan(keys[0]);
   plan.options.key = span.key;

@@ -87,6 +87,7 @@ struct WatchFlags {
   std::int64_t revision = 0;
   bool prev_kv = false;
   bool progress_notify = false;
+  bool initial = false;
 
   void AddTo(FlagSet& flags);
 };
@@ -95,6 +96,7 @@ struct WatchFlags {
 struct WatchPlan {
   kv::client::WatchOptions options;
   std::vector<std::string> command;
+  bool initial = false;  // The present keys come first.
 };
 
 // Key and range end from the environment, for when there are no arguments: <PREFIX>_WATCH_KEY and

@@ -1,18 +1,19 @@
 #include <absl/status/status.h>
 #include <fmt/format.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <list>
 #include <string>
 #include <vector>
 
-#include "cmd/cairnctl/cli/child_process.h"
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/line_reader.h"
+#include "cmd/cairnctl/cli/reader_monitor.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 #include "cmd/cairnctl/commands/kv/txn.h"
-#include "cmd/cairnctl/output/go_text.h"
-#include "cmd/cairnctl/output/printer.h"
+#include "cmd/cairnctl/commands/kv/watch_runner.h"
+#include "kv/client/failure.h"
 #include "kv/client/server_error.h"
 #include "kv/config/environment.h"
 #include "raft/base/status.h"
@@ -21,105 +22,27 @@
 namespace cairn::ctl {
 namespace {
 
-std::string QuotedList(const std::vector<std::string>& words) {
-  std::string out = "[";
-  for (const std::string& word : words) {
-    if (out.size() > 1) out += ' ';
-    out += Quoted(word);
-  }
-  return out + ']';
-}
-
-// Runs `command` for one watch event and waits for it. Sets ETCD_WATCH_REVISION and, Go-quoted,
-// ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE. Returns an error if the command cannot start or
-// fails. REQUIRES: `command` is not empty.
-absl::Status RunHook(const std::vector<std::string>& command, std::int64_t revision,
-                     const mvccpb::Event& event) {
-  const std::vector<std::string> variables = {
-      fmt::format("ETCD_WATCH_REVISION={}", revision),
-      fmt::format("ETCD_WATCH_EVENT_TYPE={}",
-                  event.type() == mvccpb::Event::DELETE ? "\"DELETE\"" : "\"PUT\""),
-      "ETCD_WATCH_KEY=" + Quoted(event.kv().key()), "ETCD_WATCH_VALUE=" + Quoted(event.kv().value())};
-  const absl::StatusOr<ChildExit> end = RunChild(command, variables);
-  const std::string why = end.ok() ? end->text : std::string(MessageOf(end.status()));
-  if (why.empty()) return absl::OkStatus();
-  return absl::UnknownError(fmt::format("command {} error ({})", QuotedList(command), why));
-}
-
 constexpr Usage kWatchUsage = {
     .path = "watch",
     .arguments = "[key or prefix] [range_end] [--] [command arg1 arg2 ...]",
     .summary = "Watches events stream on keys or prefixes",
     .details =
-        "Runs until it is interrupted. When its member fails, it resumes at another endpoint, if more than "
-        "one was\n"
-        "given, without losing or repeating an event; else at the same one when that is back.\n"
-        "A command after -- is run for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, "
-        "ETCD_WATCH_KEY\n"
-        "and ETCD_WATCH_VALUE set. Interactive mode takes lines: watch [flags] key [range_end] [-- "
-        "command];\n"
-        "progress.",
+        "Runs until it is interrupted, --count is reached (exit code 0) or --timeout has passed (8, or 1\n"
+        "if the cluster is down). When its member fails, it resumes at any endpoint without losing or\n"
+        "repeating an event. It ends with 5 if it meets another cluster, or a store that has gone back.\n"
+        "A command after -- is run for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,\n"
+        "ETCD_WATCH_KEY and ETCD_WATCH_VALUE set. ETCD_WATCH_NEXT_REVISION is the --rev that continues\n"
+        "after the event.\n"
+        "Interactive mode takes lines: watch [flags] key [range_end] [-- command]; progress.",
     .examples =
         "cairnctl watch greeting\n"
         "cairnctl watch --prefix app/ -w jsonl        a line of JSON for each event\n"
+        "cairnctl watch --prefix app/ --initial       the present keys, then their changes\n"
+        "cairnctl watch ready --initial --count 1 --timeout 30s   waits until the key exists\n"
         "cairnctl watch app/config --pretty --prev-kv   the changed lines\n"
         "cairnctl watch --prefix app/ --endpoints 127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379\n"
         "cairnctl watch greeting --rev 7              from revision 7 on\n"
         "cairnctl watch greeting -- sh -c 'echo $ETCD_WATCH_KEY changed'",
-};
-
-// The value is arbitrary: a watch keeps waiting after a timeout.
-constexpr std::chrono::hours kWatchPollTimeout{1};
-
-// Prints the events of one watch and runs its command for each.
-class WatchRunner {
- public:
-  WatchRunner(CommandContext& context, WatchPlan plan)
-      : context_(context),
-        command_(std::move(plan.command)),
-        watcher_(context.client().Watch(std::move(plan.options))) {}
-
-  // Returns why the watch ended. Aborted means that the command or the output failed, which is already
-  // reported.
-  absl::Status Run() {
-    while (true) {
-      absl::StatusOr<pb::WatchResponse> response = watcher_->Next(kWatchPollTimeout);
-      if (absl::IsDeadlineExceeded(response.status())) continue;
-      if (!response.ok()) return ReportEnd(response.status());
-      std::string text;
-      if (response->events().empty() && context_.options().format != "jsonl") {
-        text = fmt::format("progress notify: {}\n", response->header().revision());
-      }
-      CAIRN_RETURN_IF_ERROR(context_.Out(text + context_.printer().Watch(*response)));
-      if (command_.empty()) continue;
-      for (const mvccpb::Event& event : response->events()) {
-        const absl::Status status = RunHook(command_, response->header().revision(), event);
-        if (status.ok()) continue;
-        context_.Err(fmt::format("{}\n", MessageOf(status)));
-        return ExitWith(kError);
-      }
-    }
-  }
-
-  bool cancelled_by_server() const { return watcher_->cancellation().has_value(); }
-  void Stop() { watcher_->Stop(); }
-  void RequestProgress() { watcher_->RequestProgress(); }
-
- private:
-  absl::Status ReportEnd(const absl::Status& status) {
-    if (cancelled_by_server()) {
-      context_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
-      // The exit code is an error even if this write succeeds.
-      context_.Out(context_.printer().Watch(*watcher_->cancellation())).IgnoreError();
-    } else if (!absl::IsCancelled(status)) {
-      context_.Report(status).IgnoreError();
-    }
-    return status;
-  }
-
-  CommandContext& context_;
-  const std::vector<std::string> command_;
-  std::unique_ptr<kv::client::Watcher> watcher_;
 };
 
 // Reads watch commands from standard input. Each watch has its own thread, joined at the end of input.
@@ -158,7 +81,7 @@ class InteractiveWatch {
         : runner(context, std::move(plan)), thread("ctl-watch", [this] {
             // A failed command or write ends the program, as with a single watch. Destructors are skipped
             // because other threads are still in their calls.
-            if (absl::IsAborted(runner.Run())) std::_Exit(kError);
+            if (IsReported(runner.Run()) && runner.has_begun()) std::_Exit(kError);
           }) {}
     WatchRunner runner;
     Thread thread;
@@ -192,43 +115,75 @@ struct WatchCommandFlags {
   WatchFlags request;
   bool interactive = false;
   bool pretty = false;
+  std::int64_t count = 0;
+  std::chrono::milliseconds timeout{0};
 
   void AddTo(FlagSet& flags) {
     flags.Add("interactive", &interactive, "take watches from standard input", {}, 'i')
         .Add("pretty", &pretty,
-             "indent JSON and decode Kubernetes' objects; with --prev-kv, show the changed lines");
+             "indent JSON and decode Kubernetes' objects; with --prev-kv, show the changed lines")
+        .Add("count", &count, "exit after this many events, and the rest of the last one's transaction")
+        .Add("timeout", &timeout, "exit with code 8 after this time; not given: no limit");
     request.AddTo(flags);
   }
 };
 
+absl::StatusOr<WatchLimits> LimitsOf(const FlagSet& set, const WatchCommandFlags& flags) {
+  WatchLimits limits;
+  if (set.IsSet("count")) limits.count = flags.count;
+  if (set.IsSet("timeout")) limits.timeout = flags.timeout;
+  if (flags.interactive && (limits.count || limits.timeout))
+    return BadArguments("--count and --timeout do not apply to --interactive");
+  if (limits.count && flags.count <= 0) return BadArguments("--count must be positive");
+  if (limits.timeout && flags.timeout.count() < (flags.request.initial ? 0 : 1))
+    return BadArguments("--timeout must be positive, or 0 with --initial");
+  return limits;
+}
+
 std::string AdviceForWatchEnd(const absl::Status& end, bool cancelled_by_server) {
   const std::int64_t oldest = kv::client::CompactRevisionOf(end);
   if (oldest > 0) return fmt::format("--rev {}, the oldest revision that can be watched", oldest);
-  // ReportEnd() has printed advice for any other error.
+  if (kv::client::NeedsNewList(end))
+    return "discard what the watch has printed, and start again with --initial";
+  // The runner has printed advice for any other error.
   return cancelled_by_server ? AdviceForRejection(MessageOf(end)) : "";
+}
+
+// Gives the watcher's error its exit code.
+absl::Status ExplainWatchEnd(CommandContext& context, const absl::Status& end, bool cancelled_by_server) {
+  if (absl::IsUnavailable(end) || IsError(end, kv::client::ServerError::kLoginFailed)) {
+    return ExitWith(kError);
+  }
+  if (cancelled_by_server || !kv::client::NeedsNewList(end))
+    context.Report(absl::CancelledError("watch is canceled by the server")).IgnoreError();
+  const std::string advice = AdviceForWatchEnd(end, cancelled_by_server);
+  if (!advice.empty()) context.Err(fmt::format("  try: {}\n", advice));
+  return ExitWith(kInterrupted);
 }
 
 absl::Status RunWatch(CommandContext& context, const Arguments& /*arguments*/,
                       const WatchCommandFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(WatchEnvironment environment, ReadWatchEnvironment(kv::Getenv));
+  CAIRN_ASSIGN_OR_RETURN(const WatchLimits limits, LimitsOf(context.flags(), flags));
   if (flags.interactive) {
     context.ReserveStdin();
     CAIRN_RETURN_IF_ERROR(context.Prepare({.pretty = flags.pretty}));
+    const ReaderMonitor reader;
     return InteractiveWatch(context, std::move(environment)).Run();
   }
   CAIRN_ASSIGN_OR_RETURN(WatchPlan plan, MakeWatchPlan(flags.request, context.flags().parsed(), environment));
   CAIRN_RETURN_IF_ERROR(context.Prepare({.pretty = flags.pretty}));
-  plan.options.first_open_timeout = context.options().command_timeout;
-  WatchRunner runner(context, std::move(plan));
-  const absl::Status end = runner.Run();
-  if (absl::IsAborted(end)) return ExitWith(kError);
-  if (absl::IsUnavailable(end) || IsError(end, kv::client::ServerError::kLoginFailed)) {
-    return ExitWith(kError);
-  }
-  context.Report(absl::CancelledError("watch is canceled by the server")).IgnoreError();
-  const std::string advice = AdviceForWatchEnd(end, runner.cancelled_by_server());
-  if (!advice.empty()) context.Err(fmt::format("  try: {}\n", advice));
-  return ExitWith(kInterrupted);
+  WatchRunner runner(context, std::move(plan), limits);
+  // Not an immediate exit: a running command may finish, and a count that is reached is still a success.
+  std::atomic<bool> is_reader_gone = false;
+  const ReaderMonitor reader([&] {
+    is_reader_gone = true;
+    runner.Stop();
+  });
+  absl::Status end = runner.Run();
+  if (end.ok() || IsReported(end)) return end;
+  if (is_reader_gone) ExitOnBrokenPipe();
+  return ExplainWatchEnd(context, end, runner.cancelled_by_server());
 }
 
 }  // namespace
