@@ -298,9 +298,10 @@ class CairnctlLockTest(unittest.TestCase):
         second_key = others[0].key()
         self.assertIn(second_key, self.keys("turns/"))
         self.assertEqual(others[1].lines, [])
-        self.assertEqual(others[0].end(), (0, ""))
+        waited = f"waiting for {first.key()}\n"
+        self.assertEqual(others[0].end(), (0, waited))
         others[1].key()
-        self.assertEqual(others[1].end(), (0, ""))
+        self.assertEqual(others[1].end(), (0, waited))
         self.assertEqual(self.keys("turns/"), [])
         wait_for(lambda: second_key.split("/")[1] not in self.out("lease", "list"), "the lease to be revoked")
 
@@ -309,8 +310,8 @@ class CairnctlLockTest(unittest.TestCase):
         first.key()
         waiter = self.hold("lock", "left")
         self.wait_for_keys("left/", 2)
-        code, error = waiter.end()
-        self.assertEqual((code, error), (1, "Error: context canceled\n"))
+        self.assertEqual(waiter.process.stderr.readline(), f"waiting for {first.key()}\n")
+        self.assertEqual(waiter.end(), (1, "Error: context canceled\n"))
         self.assertEqual(self.keys("left/"), [first.key()])
         self.assertEqual(first.end(), (0, ""))
 
@@ -339,23 +340,23 @@ class CairnctlLockTest(unittest.TestCase):
         holder = self.hold("lock", "revoked", "--ttl", "3")
         self.out("lease", "revoke", holder.key().split("/")[1])
         code, error = holder.end(None)
-        self.assertEqual((code, error.splitlines()[0]), (1, "Error: session expired"))
+        self.assertEqual((code, error.splitlines()[0]), (9, "Error: session expired"))
         under = self.hold("lock", "revoked", "--ttl", "3", "--", "sh", "-c", "echo; echo; sleep 4; echo went on")
         under.key()
         self.out("lease", "revoke", self.keys("revoked/")[0].split("/")[1])
         code, error = under.end(None)
-        self.assertEqual((code, under.lines[-1]), (1, "went on"))
+        self.assertEqual((code, under.lines), (9, ["", ""]))
         self.assertRegex(error, r"\Awarning: revoked/[0-9a-f]+ is not held any more")
 
     def test_a_holder_whose_key_was_deleted_fails(self):
         script = f'{CAIRNCTL} --endpoints {self.cluster.endpoints} del "$ETCD_LOCK_KEY"'
         code, error = self.hold("lock", "deleted", "--", "sh", "-c", script).end(None)
-        self.assertEqual((code, "was lost" in error), (1, True), error)
+        self.assertEqual((code, "was lost" in error), (9, True), error)
         for command in (["lock", "deleted"], ["elect", "deleted", "me"]):
             holder = self.hold(*command)
             self.out("del", holder.key())
-            code, error = holder.end()
-            self.assertEqual((code, "was lost" in error), (1, True), error)
+            code, error = holder.end(None)
+            self.assertEqual((code, "was lost" in error), (9, True), error)
 
     def test_a_holder_who_overslept_cannot_write(self):
         sleeper = self.hold("lock", "fence", "--ttl", "2")
@@ -369,8 +370,8 @@ class CairnctlLockTest(unittest.TestCase):
         self.assertTrue(self.holds(new))
         sleeper.process.send_signal(signal.SIGCONT)
         code, error = sleeper.end(None)
-        self.assertEqual((code, error.splitlines()[0]), (1, "Error: session expired"))
-        self.assertEqual(successor.end(), (0, ""))
+        self.assertEqual((code, error.splitlines()[0]), (9, "Error: session expired"))
+        self.assertEqual(successor.end()[0], 0)
 
     def test_an_election_is_observed_and_goes_to_the_next(self):
         observer = self.hold("elect", "primary", "-l")
@@ -384,8 +385,9 @@ class CairnctlLockTest(unittest.TestCase):
         second.key()
         wait_for(lambda: len(observer.lines) >= 4, lambda: f"two leaders to be observed: {observer.lines}")
         self.assertEqual(observer.lines[1::2], ["one", "two"])
-        self.assertEqual(second.end(signal.SIGTERM), (0, ""))
-        self.assertEqual(observer.end(), (0, ""))
+        self.assertEqual(second.end(signal.SIGTERM), (0, f'waiting for {first.key()} ("one")\n'))
+        code, error = observer.end()
+        self.assertEqual((code, error.replace("primary has no leader\n", "")), (0, ""))
         self.assertEqual(self.keys("primary/"), [])
 
 

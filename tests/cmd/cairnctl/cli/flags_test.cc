@@ -208,16 +208,18 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
                  "if-rev", "if-value"}},
       {.path = "del", .names = {"from-key", "lease", "limit", "prefix", "prev-kv", "range"}},
       {.path = "txn", .names = {"interactive"}},
-      // The last is ours.
-      {.path = "watch", .names = {"interactive", "prefix", "prev-kv", "progress-notify", "rev", "pretty"}},
+      // The last four are ours.
+      {.path = "watch",
+       .names = {"interactive", "prefix", "prev-kv", "progress-notify", "rev", "pretty", "initial", "count",
+                 "timeout"}},
       {.path = "compaction", .names = {"latest", "physical"}},
       {.path = "lease grant", .names = {"id"}},  // Ours; etcdctl leaves the choice to the server.
       {.path = "lease revoke", .names = {}},
       {.path = "lease timetolive", .names = {"keys"}},
       {.path = "lease list", .names = {}},
       {.path = "lease keep-alive", .names = {"once"}},
-      {.path = "lock", .names = {"ttl"}},
-      {.path = "elect", .names = {"listen"}},
+      {.path = "lock", .names = {"ttl", "timeout", "kill-after"}},             // The first is etcdctl's.
+      {.path = "elect", .names = {"listen", "ttl", "timeout", "kill-after"}},  // Likewise.
       {.path = "alarm list", .names = {}},
       {.path = "alarm disarm", .names = {}},
       {.path = "defrag", .names = {"cluster", "data-dir"}},
