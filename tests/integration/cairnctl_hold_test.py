@@ -255,8 +255,8 @@ class TerminalTest(HoldTestCase):
         self.type("echo code $?\n", "code 0")
 
     def test_ctrl_c_arrives_once(self):
-        script = ("import signal; signal.pthread_sigmask(signal.SIG_BLOCK, [2]); print(1000 + 1, flush=True); signal.sigwait([2]); "
-                  "print(\"again\", bool(signal.sigtimedwait([2], 1)))")
+        script = ("import signal; signal.pthread_sigmask(signal.SIG_BLOCK, [2]); print(1000 + 1, flush=True); "
+                  "signal.sigwait([2]); print(\"again\", bool(signal.sigtimedwait([2], 1)))")
         self.type(f"{self.lock} {sys.executable} -c '{script}'\n", "1001")
         self.type("\x03", "again False")
 

@@ -94,7 +94,7 @@ class WatchTest(unittest.TestCase):
         watch = self.start("watch", "k", "--rev=1")
         watch.expect(b"PUT")
         self.node.kill()
-        shutil.rmtree(self.node.data_dir)
+        shutil.rmtree(self.node.data)
         self.node.start()
         self.assertEqual(watch.process.wait(timeout=30), 5, watch.output())
         self.assertRegex(watch.output(), rb"Error: .*another cluster(.|\n)*--initial")
@@ -111,8 +111,9 @@ class WatchTest(unittest.TestCase):
     def test_it_ends_with_its_reader_while_nothing_happens(self):
         self.ctl("put", "e/1", "v")
         for command in ("watch e/1 --rev=1", "watch -i", "elect e -l"):
-            with self.subTest(command), subprocess.Popen([CAIRNCTL, "--endpoints", self.cluster.endpoints, *command.split()],
-                                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment()) as process:
+            with (self.subTest(command),
+                  subprocess.Popen([CAIRNCTL, "--endpoints", self.cluster.endpoints, *command.split()],
+                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment()) as process):
                 try:
                     process.stdin.write(b"watch e/1 --rev=1\n")
                     process.stdin.flush()

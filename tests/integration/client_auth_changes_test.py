@@ -76,10 +76,10 @@ class AuthChangesTest(unittest.TestCase):
 
         self.assertEqual(watch.output().count(b"PUT"), len(CHANGES))
         self.assertEqual(ctl(at, APP, "get", "leased"), b"leased\nhere\n")
-        self.assertEqual(waiter.output() + candidate.output(), b"")
+        self.assertRegex(waiter.output() + candidate.output(), rb"\Awaiting for l/.*\nwaiting for e/.*\n\Z")
         holder.process.terminate()
         leader.process.terminate()
-        waiter.expect(b"l/")
+        waiter.expect(b"\nl/")
         candidate.expect(b"second")
         observer.expect(b"second")
         self.assertEqual((holder.process.wait(30), leader.process.wait(30)), (0, 0))
