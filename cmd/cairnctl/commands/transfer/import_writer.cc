@@ -236,7 +236,8 @@ absl::Status ImportWriter::Write(Batch batch) {
     }
     if (!response.ok() && (batch.size() > 1 || !ExceedsMemberLimits(response.status())))
       return response.status();
-    CAIRN_RETURN_IF_ERROR(ReadStored(batch).status());
+    // etcd 3.7 leaves the leases out of a read without values, and the next attempt then fails too.
+    CAIRN_RETURN_IF_ERROR(ReadStored(batch, attempt == 0 ? Values::kOmit : Values::kRead).status());
     if (response.ok() || batch.front().is_held) continue;
     // The largest value that a put can store does not fit in a transaction.
     CAIRN_ASSIGN_OR_RETURN(const auto put,
@@ -247,7 +248,7 @@ absl::Status ImportWriter::Write(Batch batch) {
   return absl::AbortedError("other clients keep changing the leases of these keys");
 }
 
-absl::StatusOr<std::vector<mvccpb::KeyValue>> ImportWriter::ReadStored(Batch batch) {
+absl::StatusOr<std::vector<mvccpb::KeyValue>> ImportWriter::ReadStored(Batch batch, Values values) {
   ChangeReport* const report = options_.dry_run;
   const auto is_read = [&](const Row& row) { return report != nullptr || IsGuarded(row); };
   pb::TxnRequest reads;
@@ -255,7 +256,7 @@ absl::StatusOr<std::vector<mvccpb::KeyValue>> ImportWriter::ReadStored(Batch bat
     if (!is_read(row)) continue;
     pb::RangeRequest& read = *reads.add_success()->mutable_request_range();
     read.set_key(row.record.key);
-    read.set_keys_only(report == nullptr);
+    read.set_keys_only(values == Values::kOmit);
   }
   CAIRN_ASSIGN_OR_RETURN(pb::TxnResponse found, context_.client().kv().Txn(reads, context_.call_options()));
   if (found.responses_size() != reads.success_size())
@@ -297,7 +298,7 @@ void ImportWriter::CountWritten(Batch batch, std::int64_t revision) {
 }
 
 absl::Status ImportWriter::Preview(Batch batch) {
-  CAIRN_ASSIGN_OR_RETURN(std::vector<mvccpb::KeyValue> versions, ReadStored(batch));
+  CAIRN_ASSIGN_OR_RETURN(std::vector<mvccpb::KeyValue> versions, ReadStored(batch, Values::kRead));
   auto stored = versions.begin();
   for (const Row& row : batch) {
     KeyDifference write{.before = std::move(*stored++)};

@@ -79,8 +79,9 @@ class ImportWriter {
   absl::Status Write(Batch batch);
   [[nodiscard]] bool IsGuarded(const Row& row) const;
   [[nodiscard]] pb::TxnRequest TxnOf(Batch batch) const;
+  enum class Values : std::uint8_t { kOmit, kRead };
   // Reads the keys, and leaves out the rows whose key another lease holds. Returns a version for each row.
-  absl::StatusOr<std::vector<mvccpb::KeyValue>> ReadStored(Batch batch);
+  absl::StatusOr<std::vector<mvccpb::KeyValue>> ReadStored(Batch batch, Values values);
   void CountWritten(Batch batch, std::int64_t revision);
   absl::Status Preview(Batch batch);
   void Probe(Batch batch);
