@@ -105,9 +105,11 @@ class WaitTest(HoldTestCase):
             self.assertIn(b"TTL(120s)", self.ctl(*command, "--ttl=2m", "--", "sh", "-c", script))
 
     def test_contradictory_arguments_are_rejected(self):
-        for line in ("lock l --timeout=-1s", "lock l --kill-after=-1s true", "elect e -l --ttl=5", "elect e -l --timeout=1s",
+        for line in ("elect e -l --ttl=5", "elect e -l --timeout=1s",
                      "elect e me true", "elect e -- echo hello", "elect e me -l -- true"):
             self.ctl(*line.split(), code=128)
+        for flag in ("--timeout", "--kill-after"):
+            self.assertIn(flag.encode(), self.ctl("lock", "l", flag + "=-1s", "true", code=1))
 
     def test_an_observer_is_told_of_a_vacancy(self):
         plain, lines = self.start("elect", self.name, "-l"), self.start("elect", self.name, "-l", "-w", "jsonl")

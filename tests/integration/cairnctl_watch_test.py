@@ -124,7 +124,7 @@ class WatchTest(unittest.TestCase):
                     process.kill()
 
     def test_contradictory_flags_are_rejected(self):
-        for flags in ("k --count=0", "k --timeout=0", "k --initial --timeout=-1s", "k --initial --rev=3", "-i --count=1"):
+        for flags in ("k --count=0", "k --timeout=0", "k --initial --rev=3", "-i --count=1"):
             self.ctl("watch", *flags.split(), code=128)
 
 

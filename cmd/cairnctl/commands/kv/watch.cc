@@ -135,7 +135,7 @@ absl::StatusOr<WatchLimits> LimitsOf(const FlagSet& set, const WatchCommandFlags
   if (flags.interactive && (limits.count || limits.timeout))
     return BadArguments("--count and --timeout do not apply to --interactive");
   if (limits.count && flags.count <= 0) return BadArguments("--count must be positive");
-  if (limits.timeout && flags.timeout.count() < (flags.request.initial ? 0 : 1))
+  if (limits.timeout && flags.timeout.count() == 0 && !flags.request.initial)
     return BadArguments("--timeout must be positive, or 0 with --initial");
   return limits;
 }

@@ -163,8 +163,6 @@ void HoldFlags::AddTo(FlagSet& flags) {
 
 absl::Status Hold(CommandContext& context, const HoldFlags& flags, const std::vector<std::string>& command,
                   absl::FunctionRef<std::unique_ptr<Claim>(kv::client::Session&)> make) {
-  if (flags.timeout.count() < 0 || flags.kill_after.count() < 0)
-    return BadArguments("--timeout and --kill-after must not be negative");
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<GuardedCommand> guarded,
                          PrepareCommand(context, flags, command));
   const InterruptHandler interrupt({SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2}, [&](const siginfo_t& signal) {
