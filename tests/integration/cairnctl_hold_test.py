@@ -206,19 +206,19 @@ class CommandTest(HoldTestCase):
         holder.process.send_signal(signal.SIGCONT)
         self.assert_exit(holder, 9)
 
-    def test_a_background_process_keeps_the_lock(self):
-        holder = self.start("lock", self.name, "--", "sh", "-c", f"sh -c {shlex.quote(DAEMON)} & exit 3")
-        [pid] = self.pids(holder)
-        holder.expect(f"for process {pid}".encode())
-        self.ctl("lock", self.name, "--timeout=0", code=8)
-        os.kill(pid, signal.SIGTERM)
+    def test_a_daemon_that_a_script_has_started_is_let_go(self):
+        holder = self.start("lock", self.name, "--", "sh", "-c", f"nohup sh -c {shlex.quote(DAEMON)} & exit 3")
         self.assert_exit(holder, 3)
-
-    def test_a_daemon_with_its_own_session_is_let_go(self):
-        holder = self.start("lock", self.name, "--", "sh", "-c", f"setsid sh -c {shlex.quote(DAEMON)} &")
-        self.assert_exit(holder, 0)
+        self.ctl("lock", self.name, "--timeout=0", "--", "true")
         wait_for(lambda: b"pid " in holder.output(), "the daemon to start")
         self.assertTrue(runs(self.pids(holder)[0]))
+
+    def test_the_children_of_a_command_that_is_killed_are_ended(self):
+        holder = self.start("lock", self.name, "--", "sh", "-c", f"echo pid $$; sh -c {shlex.quote(DAEMON)} & wait")
+        command, child = self.pids(holder, 2)
+        os.kill(command, signal.SIGKILL)
+        self.assert_exit(holder, 128 + signal.SIGKILL)
+        self.assert_ended([child])
 
 
 class TerminalTest(HoldTestCase):

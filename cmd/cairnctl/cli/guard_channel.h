@@ -22,7 +22,6 @@ struct GuardMessage {
     kTerminate,
     // From the guard.
     kCannotStart,  // `number` is errno.
-    kLingering,    // The command has exited, but the process `number`, which it started, still runs.
     kUnattended,   // The guard ends the command, because the heartbeats have stopped.
     kEnded,        // The last message. `number` is the command's status from waitpid().
   };

@@ -24,11 +24,9 @@ using Clock = std::chrono::steady_clock;
 using Kind = GuardMessage::Kind;
 using std::chrono::milliseconds;
 
-// No event tells that a process has left the session, or was forked just before SIGKILL reached its parent.
+// No event tells that a process was forked just before SIGKILL reached its parent.
 constexpr milliseconds kRescanInterval{500};
 constexpr milliseconds kKillInterval{20};
-// A daemon may not have called setsid() yet when the script that started it exits.
-constexpr milliseconds kLingerNoticeDelay{400};
 
 bool AsksToStop(int signal) { return signal != SIGUSR1 && signal != SIGUSR2; }
 
@@ -158,7 +156,8 @@ class Guard {
     while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
       if (ended != command_ || status_) continue;
       status_ = status;
-      linger_notice_at_ = Clock::now() + kLingerNoticeDelay;
+      // It may die of a typed Ctrl-C before cairnctl has passed that on.
+      was_asked_to_stop_ = was_asked_to_stop_ || WIFSIGNALED(status);
     }
     return ended == 0;
   }
@@ -168,21 +167,12 @@ class Guard {
     if (!status_) return false;
     if (!has_children) return true;
     if (was_asked_to_stop_) Terminate(options_.kill_after);
-    const std::vector<pid_t> left = Descendants();
-    if (kill_at_) return left.empty();
-    const auto attached = std::ranges::find(left, session_, getsid);
-    if (attached == left.end()) return true;
-    if (Clock::now() >= linger_notice_at_) {
-      channel_.Send({.kind = Kind::kLingering, .number = *attached});
-      linger_notice_at_ = Clock::time_point::max();
-    }
-    return false;
+    return !kill_at_ || Descendants().empty();
   }
 
   const GuardOptions& options_;
   const GuardChannel& channel_;
-  const pid_t session_ = getsid(0);  // cairnctl's, and at first the command's.
-  const pid_t group_ = getpgrp();    // Likewise.
+  const pid_t group_ = getpgrp();  // cairnctl's, and at first the command's.
   sigset_t inherited_mask_{};
   std::vector<std::string> variables_;
   UniqueFd child_events_;
@@ -191,7 +181,6 @@ class Guard {
   bool is_orphan_ = false;
   bool was_asked_to_stop_ = false;
   Clock::time_point last_heartbeat_;
-  Clock::time_point linger_notice_at_;
   std::optional<Clock::time_point> kill_at_;  // Set when SIGTERM has gone to all processes.
 };
 

@@ -30,8 +30,7 @@ GuardedCommand::~GuardedCommand() {
   while (waitpid(guard_, nullptr, 0) < 0 && errno == EINTR) continue;
 }
 
-absl::StatusOr<GuardedCommand::Result> GuardedCommand::Run(const std::vector<std::string>& variables,
-                                                           absl::FunctionRef<void(pid_t)> on_lingering) {
+absl::StatusOr<GuardedCommand::Result> GuardedCommand::Run(const std::vector<std::string>& variables) {
   for (const std::string& variable : variables) channel_.Send({.kind = Kind::kVariable, .text = variable});
   channel_.Send({.kind = Kind::kStart});
   const Thread heartbeats("ctl-heartbeat", [this](const std::stop_token& stop) {
@@ -41,7 +40,6 @@ absl::StatusOr<GuardedCommand::Result> GuardedCommand::Run(const std::vector<std
   bool was_unattended = false;
   while (const std::optional<GuardMessage> report = channel_.Receive()) {
     if (report->kind == Kind::kCannotStart) return StartError(options_.command[0], variables, report->number);
-    if (report->kind == Kind::kLingering) on_lingering(report->number);
     if (report->kind == Kind::kUnattended) was_unattended = true;
     if (report->kind == Kind::kEnded)
       return Result{.exit = ToChildExit(report->number), .was_unattended = was_unattended};

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
 #include <csignal>
@@ -19,8 +18,8 @@ namespace cairn::ctl {
 // been typed. Its parent is a guard process, which adopts its orphans, and ends them all if cairnctl is
 // killed or paused. To end them is to send SIGTERM, and later SIGKILL.
 //
-// After the command's own exit, the processes left in its session are awaited, and those in another session
-// are let go. If a signal has asked the command to stop, all are ended instead.
+// Processes that the command leaves behind when it exits by itself are let go, as a deploy script's daemon
+// must be. If a signal has killed it or asked it to stop, they are ended instead.
 class GuardedCommand {
  public:
   // Starts only the guard. REQUIRES: the process has no other thread yet, and has not changed its signal
@@ -36,9 +35,8 @@ class GuardedCommand {
     bool was_unattended = false;  // The guard ended it, because cairnctl was paused.
   };
   // Starts the command and waits as described above. `variables` and errors are as with RunChild().
-  // `on_lingering` gets a process that is awaited after the command's exit. REQUIRES: called at most once.
-  absl::StatusOr<Result> Run(const std::vector<std::string>& variables,
-                             absl::FunctionRef<void(pid_t)> on_lingering);
+  // REQUIRES: called at most once.
+  absl::StatusOr<Result> Run(const std::vector<std::string>& variables);
 
   // Any thread may call these two. Before Run(), they keep the command from starting.
   void Forward(const siginfo_t& signal) const;

@@ -90,11 +90,7 @@ class Holder {
       command.Terminate();  // First, because standard error may block.
       context_.Err(fmt::format("warning: {} is not held any more; ending the command\n", key));
     });
-    return command.Run({"ETCD_LOCK_KEY=" + claim_.key(), fmt::format("ETCD_LOCK_REV={}", claim_.revision())},
-                       [&](pid_t left) {
-                         context_.Err(fmt::format(
-                             "holding {} for process {}, which the command has left running\n", key, left));
-                       });
+    return command.Run({"ETCD_LOCK_KEY=" + claim_.key(), fmt::format("ETCD_LOCK_REV={}", claim_.revision())});
   }
 
   // Reports a loss, and only returns any other error. A key that still has its create revision was never
@@ -170,7 +166,9 @@ absl::Status Hold(CommandContext& context, const HoldFlags& flags, const std::ve
   });
   // With a command, only the child prints.
   CAIRN_RETURN_IF_ERROR(guarded == nullptr ? context.Prepare() : context.PrepareClient());
-  CAIRN_ASSIGN_OR_RETURN(const auto session, OpenSession(context, SessionTtl(flags).count()));
+  CAIRN_ASSIGN_OR_RETURN(const auto session,
+                         kv::client::Session::Open(
+                             context.client(), {.ttl = SessionTtl(flags), .call = context.call_options()}));
   const std::unique_ptr<Claim> claim = make(*session);
   Holder holder(context, interrupt, *session, *claim);
   absl::Status result =

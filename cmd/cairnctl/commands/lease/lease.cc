@@ -9,6 +9,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/exit_code.h"
+#include "cmd/cairnctl/cli/reader_monitor.h"
 #include "cmd/cairnctl/cli/stray_arguments.h"
 #include "cmd/cairnctl/cli/ttl.h"
 #include "cmd/cairnctl/output/go_text.h"
@@ -200,7 +201,10 @@ absl::Status RunLeaseKeepAlive(CommandContext& context, const Arguments& argumen
   CAIRN_ASSIGN_OR_RETURN(const std::int64_t lease,
                          LeaseArgument(arguments, "lease keep-alive command needs lease ID as argument"));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
-  if (!flags.once) return KeepAliveRunner(context, lease).Run();
+  if (!flags.once) {
+    const ReaderMonitor reader;
+    return KeepAliveRunner(context, lease).Run();
+  }
   const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
       context.client().lease().KeepAliveOnce(lease, context.call_options());
   if (!response.ok()) return BadConnection(response.status());
@@ -208,12 +212,6 @@ absl::Status RunLeaseKeepAlive(CommandContext& context, const Arguments& argumen
 }
 
 }  // namespace
-
-absl::StatusOr<std::unique_ptr<kv::client::Session>> OpenSession(CommandContext& context, std::int64_t ttl) {
-  constexpr std::chrono::seconds kDefault{60};
-  return kv::client::Session::Open(context.client(), {.ttl = ttl > 0 ? std::chrono::seconds(ttl) : kDefault,
-                                                      .call = context.call_options()});
-}
 
 absl::StatusOr<pb::RangeResponse> ReadKey(CommandContext& context, const std::string& key) {
   pb::RangeRequest request;

@@ -1,4 +1,4 @@
-// Sessions, arguments and etcdctl's error messages for `lease`, `lock` and `elect`.
+// Arguments and etcdctl's error messages for `lease`, `lock` and `elect`.
 
 #pragma once
 
@@ -14,9 +14,6 @@
 #include "kv/client/session.h"
 
 namespace cairn::ctl {
-
-// Grants a lease of `ttl` seconds and keeps it alive. As in etcdctl, a non-positive `ttl` means 60.
-absl::StatusOr<std::unique_ptr<kv::client::Session>> OpenSession(CommandContext& context, std::int64_t ttl);
 
 absl::StatusOr<pb::RangeResponse> ReadKey(CommandContext& context, const std::string& key);
 
