@@ -271,8 +271,9 @@ absl::Status Caller::RunInSession(Plan plan, const CallOptions& options, Invoke 
           (*numbers)->Stamp(number, context);
           return invoke(endpoint, context);
         });
-    (*numbers)->GiveBack(number);
     if (status.ok()) (*numbers)->Renewed(sent);
+    if (OutcomeOf(status) == Outcome::kUnknown) (*numbers)->LeftInDoubt(std::chrono::steady_clock::now());
+    (*numbers)->GiveBack(number);
     if (!IsSessionLost(status)) return status;
     session_->Forget(*numbers);
     left.timeout = LeftUntil(end);

@@ -85,8 +85,10 @@ absl::StatusOr<std::optional<pb::TxnResponse>> TryWrite(Client& client, const Gu
                                                         const CallOptions& call, const pb::TxnRequest& txn) {
   pb::TxnRequest outer;
   outer.mutable_compare()->Add(write.guards.begin(), write.guards.end());
-  pb::TxnRequest& inner = *outer.add_success()->mutable_request_txn();
-  inner = txn;
+  // A nested transaction shares the server's limit of operations with the guards.
+  const bool nests = txn.ByteSizeLong() > 0;
+  if (nests) *outer.add_success()->mutable_request_txn() = txn;
+  pb::TxnRequest& inner = nests ? *outer.mutable_success(0)->mutable_request_txn() : outer;
   inner.mutable_success()->Add(write.ops.begin(), write.ops.end());
   outer.mutable_failure()->Add(write.ranges.begin(), write.ranges.end());
   // Not RepeatableTxn(): on etcd a repetition would fail the guards and pass for a conflict.
@@ -94,6 +96,10 @@ absl::StatusOr<std::optional<pb::TxnResponse>> TryWrite(Client& client, const Gu
   if (!response.succeeded()) {
     if (write.reread != nullptr) *write.reread = ReadSet(std::move(response));
     return std::nullopt;
+  }
+  if (!nests) {
+    response.clear_responses();
+    return response;
   }
   if (response.responses().empty()) {
     return ToStatus({.code = absl::StatusCode::kDataLoss,

@@ -83,7 +83,12 @@ std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::Step(SteadyTime deadli
     ++streams_confirmed_;
     return std::nullopt;
   }
-  if (update->response.canceled()) cancellation_ = std::move(update->response);
+  if (update->response.canceled()) {
+    cancellation_ = std::move(update->response);
+    // A rejection has the store's revision, and a watch that continued from there would have a gap.
+    if (next_revision_ > 0 && cancellation_->header().revision() >= next_revision_)
+      cancellation_->mutable_header()->set_revision(next_revision_ - 1);
+  }
   return End(std::move(update->status));
 }
 

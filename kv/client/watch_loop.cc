@@ -20,6 +20,15 @@ constexpr milliseconds kListRetryPause{500};
 // Bounds the wait of the client's destructor.
 constexpr milliseconds kMaxPageTimeout{60'000};
 
+// The captures of a removed subscriber's callbacks may own other subscriptions, whose destructors take the
+// lock.
+void DropIfRemoved(std::shared_ptr<Subscriber> subscriber, std::unique_lock<std::mutex>& lock) {
+  if (!subscriber->is_removed) return;
+  lock.unlock();
+  subscriber.reset();
+  lock.lock();
+}
+
 }  // namespace
 
 void Subscriber::OnListed(const pb::ResponseHeader& header, SteadyTime asked) {
@@ -153,7 +162,7 @@ void WatchLoop::Begin(Arrival arrival, Lock& lock) {
     subscriber.OnListed(header, arrival.asked);
     change_.notify_all();
   }
-  if (subscriber.is_removed) return;
+  if (subscriber.is_removed) return DropIfRemoved(std::move(arrival.subscriber), lock);
   WatchOptions watch = subscriber.options.watch;
   if (subscriber.listed.revision() > 0) watch.start_revision = subscriber.listed.revision() + 1;
   if (set_ == nullptr) set_ = std::make_unique<WatchSet>(endpoints_, std::nullopt);
@@ -180,7 +189,7 @@ void WatchLoop::OnUpdate(WatchSet::Update& update, Lock& lock) {
   using Kind = WatchSet::Update::Kind;
   const auto found = watching_.find(update.id);
   if (found == watching_.end()) return;
-  const std::shared_ptr<Subscriber> subscriber = found->second;  // A callback may remove it.
+  std::shared_ptr<Subscriber> subscriber = found->second;  // A callback may remove it.
   const SubscriptionOptions& options = subscriber->options;
   std::int64_t revision = update.resume_revision - 1;
   if (update.kind == Kind::kResponse) {
@@ -203,6 +212,7 @@ void WatchLoop::OnUpdate(WatchSet::Update& update, Lock& lock) {
   subscriber->state.revision = std::max(subscriber->state.revision, revision);
   if (subscriber->watch_id) subscriber->Settle(newest_check_);
   change_.notify_all();
+  DropIfRemoved(std::move(subscriber), lock);
 }
 
 void WatchLoop::CallBack(const Subscriber& subscriber, Lock& lock, absl::FunctionRef<void()> callback) {
@@ -268,7 +278,7 @@ void WatchLoop::Check(Lock& lock) {
 }
 
 void WatchLoop::ListAgain(Lock& lock) {
-  const std::shared_ptr<Subscriber> subscriber = to_list_.front();
+  std::shared_ptr<Subscriber> subscriber = to_list_.front();
   to_list_.pop_front();
   const WatchOptions& watch = subscriber->options.watch;
   CallOptions call = subscriber->options.call;
@@ -277,7 +287,7 @@ void WatchLoop::ListAgain(Lock& lock) {
   lock.unlock();
   absl::StatusOr<pb::RangeResponse> keys = kv_.List(watch.key, watch.range_end, call);
   lock.lock();
-  if (subscriber->is_removed) return;
+  if (subscriber->is_removed) return DropIfRemoved(std::move(subscriber), lock);
   if (keys.ok()) {
     check_failure_ = absl::OkStatus();
     arrivals_.push_back({.subscriber = subscriber, .keys = *std::move(keys), .asked = asked});

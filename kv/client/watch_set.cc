@@ -128,6 +128,7 @@ void WatchSet::ForgetStream() {
   by_server_id_.clear();
   to_cancel_.clear();
   cancelling_.clear();
+  highest_server_id_ = -1;
   has_response_ = is_served_ = false;
   origin_ = nullptr;
   read_revision_.reset();
@@ -157,6 +158,7 @@ void WatchSet::ReadOrigin(pb::WatchResponse& response) {
 
 void WatchSet::OnCreated(pb::WatchResponse& response) {
   if (creating_.empty()) return Abandon("the node confirmed a watch that was not requested");
+  highest_server_id_ = std::max(highest_server_id_, response.watch_id());
   const Id id = creating_.front();
   creating_.pop_front();
   const auto found = watches_.find(id);
@@ -231,10 +233,13 @@ void WatchSet::OnProgress(const pb::WatchResponse& response) {
 
 void WatchSet::OnCancelled(const pb::WatchResponse& response) {
   if (!response.created() && cancelling_.erase(response.watch_id()) > 0) return;
+  // Some servers reject a watch without confirming it. Others cancel one twice, if we have asked for that
+  // too.
+  const bool was_issued = response.watch_id() >= 0 && response.watch_id() <= highest_server_id_;
   Id id = 0;
   if (!response.created() && by_server_id_.contains(response.watch_id())) {
     id = by_server_id_.extract(response.watch_id()).mapped();
-  } else if (!creating_.empty() && (response.created() || origin_ == nullptr)) {
+  } else if (!creating_.empty() && (response.created() || !was_issued)) {
     id = creating_.front();
     creating_.pop_front();
   }

@@ -109,6 +109,7 @@ class WatchSet {
   std::map<std::int64_t, Id> by_server_id_;
   std::deque<std::int64_t> to_cancel_;
   std::set<std::int64_t> cancelling_;  // Until the server has acknowledged it.
+  std::int64_t highest_server_id_ = -1;
   bool has_response_ = false;
   bool is_served_ = false;
   WatchCursor::Origin origin_;  // Not null if the server is cairn's.

@@ -26,10 +26,15 @@ void SessionNumbers::Renewed(SteadyTime sent) {
   renewed_ = std::max(renewed_, sent);
 }
 
-// A request renews a session for at least three quarters of its TTL.
-bool SessionNumbers::Outlasts(SteadyTime now, std::chrono::milliseconds timeout) const {
+void SessionNumbers::LeftInDoubt(SteadyTime now) {
   const absl::MutexLock lock(&mu_);
-  return now + RetryTime(timeout) <= renewed_ + ttl_ * 3 / 4;
+  in_doubt_ = std::max(in_doubt_, now);
+}
+
+// A request renews a session for at least three quarters of its TTL.
+bool SessionNumbers::ShouldServe(SteadyTime now, std::chrono::milliseconds timeout) const {
+  const absl::MutexLock lock(&mu_);
+  return !taken_.empty() || in_doubt_ > renewed_ || now + RetryTime(timeout) <= renewed_ + ttl_ * 3 / 4;
 }
 
 std::uint64_t SessionNumbers::Take() {
@@ -65,7 +70,7 @@ absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::m
     if (!mu_.AwaitWithTimeout(absl::Condition(&settled), absl::FromChrono(timeout))) {
       return absl::DeadlineExceededError("no session was opened in time");
     }
-    if (numbers_ != nullptr && !numbers_->Outlasts(now, timeout)) numbers_ = nullptr;
+    if (numbers_ != nullptr && !numbers_->ShouldServe(now, timeout)) numbers_ = nullptr;
     if (numbers_ != nullptr || !offered_) return numbers_;
     opening_ = true;
   }

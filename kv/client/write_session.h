@@ -29,8 +29,11 @@ class SessionNumbers {
 
   // A request that was sent at that time has succeeded.
   void Renewed(SteadyTime sent) ABSL_LOCKS_EXCLUDED(mu_);
-  // Whether the session is sure to outlast the retries of a call that begins `now`.
-  [[nodiscard]] bool Outlasts(SteadyTime now, std::chrono::milliseconds timeout) const
+  // A request has ended at `now`, and may still be applied.
+  void LeftInDoubt(SteadyTime now) ABSL_LOCKS_EXCLUDED(mu_);
+  // Whether a call that begins `now` should use this session: it is sure to outlast the retries, or only its
+  // next request can keep a delayed one from being applied afterwards.
+  [[nodiscard]] bool ShouldServe(SteadyTime now, std::chrono::milliseconds timeout) const
       ABSL_LOCKS_EXCLUDED(mu_);
 
   std::uint64_t Take() ABSL_LOCKS_EXCLUDED(mu_);
@@ -46,6 +49,7 @@ class SessionNumbers {
   const std::chrono::seconds ttl_;
   mutable absl::Mutex mu_;
   SteadyTime renewed_ ABSL_GUARDED_BY(mu_);
+  SteadyTime in_doubt_ ABSL_GUARDED_BY(mu_) = SteadyTime::min();
   std::uint64_t last_ ABSL_GUARDED_BY(mu_) = 0;
   std::set<std::uint64_t> taken_ ABSL_GUARDED_BY(mu_);
 };

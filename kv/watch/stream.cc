@@ -154,7 +154,7 @@ void Stream::Register(std::unique_ptr<WatcherState> owned, const KeyRange& range
     now = std::max(readable, hub_.ring.last());
     watchers_.Insert(std::move(owned));
     if (!is_compacted) {
-      if (start > now) watcher.future_start = start;
+      if (start > now && !allows_progress_before_start_) watcher.future_start = start;
       // Clients resume every watch from a progress response, which would move this one before its start.
       if (start > Next(now)) progress_.Drop();
       watcher.group = &hub_.index.FindOrCreate(range, hub_.ring.last());

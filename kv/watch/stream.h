@@ -43,6 +43,7 @@ class Stream final : public WatchStream {
     hidden_through_ = std::move(hidden_through);
   }
   void SetCatchUpGate(CatchUpGate gate) override { may_catch_up_ = std::move(gate); }
+  void AllowProgressBeforeStart() override { allows_progress_before_start_ = true; }
 
   // Hub: a waiting watcher of this stream has something to send at `revision`.
   void MakeReady(WatcherState& watcher, Revision revision);
@@ -90,6 +91,7 @@ class Stream final : public WatchStream {
   Authorizer authorizer_;
   HiddenHistory hidden_through_;
   CatchUpGate may_catch_up_;
+  bool allows_progress_before_start_ = false;
 
   std::deque<EncodedMessage> notices_;  // In request order.
   // The response being built. Its watcher is in no list until it is complete.

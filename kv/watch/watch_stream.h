@@ -69,6 +69,10 @@ class WatchStream {
   // returns nullopt, and the caller must repeat it later without waiting for `wake`.
   using CatchUpGate = std::function<bool()>;
   virtual void SetCatchUpGate(CatchUpGate gate) = 0;
+
+  // As in etcd, a watch that starts in the future makes the stream drop progress requests. This lifts that
+  // for later watches, for a client that ignores progress from before a watch's start.
+  virtual void AllowProgressBeforeStart() = 0;
 };
 
 // Guards a stream's wake callback: once Close() returns, it is not running and never runs again. Calls are

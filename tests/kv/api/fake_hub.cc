@@ -64,6 +64,7 @@ class FakeHub::Stream final : public WatchStream {
   void Reauthorize() override {}
   void SetHiddenHistory(HiddenHistory /*hidden_through*/) override {}
   void SetCatchUpGate(CatchUpGate /*gate*/) override {}
+  void AllowProgressBeforeStart() override {}
 
   [[nodiscard]] std::size_t responses_waiting() const override {
     const absl::MutexLock lock(&queue_->mu);

@@ -70,6 +70,10 @@ TEST(WriteSession, IsOpenedAgainBeforeItCanExpireDuringACall) {
   EXPECT_EQ(sessions_after(seconds(65), seconds(5)), 2) << "it may end 22.5 s after its last request";
   EXPECT_EQ(sessions_after(seconds(66), seconds(60)), 3);
   EXPECT_EQ(sessions_after(seconds(67), seconds(60)), 3);
+  (*session.Get(seconds(5), open, SteadyTime(seconds(68))))->LeftInDoubt(SteadyTime(seconds(73)));
+  EXPECT_EQ(sessions_after(seconds(155), seconds(5)), 3)
+      << "only this session can reject the delayed request";
+  EXPECT_EQ(sessions_after(seconds(245), seconds(5)), 4);
   EXPECT_EQ(SessionTtlFor(milliseconds::max()), std::chrono::minutes(20));
 }
 

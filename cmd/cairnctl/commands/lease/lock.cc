@@ -12,7 +12,7 @@ constexpr Usage kLockUsage = {
     .summary = "Acquires a named lock",
     .details =
         "Waits for its turn, prints the key that stands for the lock and holds it until it is interrupted.\n"
-        "With a command, it holds the lock while that and its background processes run, and ends with its\n"
+        "With a command, it holds the lock while that runs, and ends with its\n"
         "exit code. The command gets standard input, signals, ETCD_LOCK_KEY and ETCD_LOCK_REV.\n"
         "If the lock is lost, all these processes get SIGTERM and later SIGKILL, and the exit code is 9.",
     .examples =

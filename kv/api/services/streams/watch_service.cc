@@ -66,7 +66,11 @@ class WatchDriver final : public StreamDriver, private Completion {
       return call_.Finish(MalformedRequest("WatchRequest"));
     }
     AuditIfPermitted(message.view);
-    owes_origin_ = owes_origin_ || WantsOrigin(*request);
+    if (WantsOrigin(*request)) {
+      owes_origin_ = true;
+      // Such a client watches from the revision after a read, which is in the future until the next write.
+      stream_->AllowProgressBeforeStart();
+    }
     stream_->Handle(*request);
     call_.load().Add({.requests = 1, .received_bytes = message.view.size()});
     if (!writing_) Pump();

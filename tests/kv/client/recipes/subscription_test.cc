@@ -64,12 +64,14 @@ TEST_F(Subscriptions, OneThatEndsLeavesTheOthersRunning) {
 TEST_F(Subscriptions, ACallbackMayDestroyItsSubscription) {
   std::atomic<int> calls = 0;
   std::unique_ptr<Subscription> once;
-  const auto stop = [&](const pb::WatchResponse&) {
+  SubscriptionOptions options{.watch = {.key = name}};
+  options.on_events = [&,
+                       owned = std::shared_ptr(Must(Cache::Open(client, name)))](const pb::WatchResponse&) {
     once.reset();
     ++calls;
   };
   const auto other = Must(Subscription::Open(client, {.watch = {.key = name}}));
-  once = Must(Subscription::Open(client, {.watch = {.key = name}, .on_events = stop}));
+  once = Must(Subscription::Open(client, std::move(options)));
   Write(PutOp(name, "1"));
   EXPECT_TRUE(Eventually([&] { return calls > 0; }));
   Must(other->WaitFor(Must(client.Put(name, "2")).header().revision(), 20s));
@@ -87,6 +89,18 @@ TEST_F(Subscriptions, AQuietCacheIsConfirmedWhileOtherKeysChange) {
   EXPECT_GE(cache->revision(), revision);
 }
 
+TEST_F(Subscriptions, AWatchFromTheFutureDoesNotKeepACacheBehind) {
+  if (!client.maintenance().Version(0).ok()) GTEST_SKIP() << "etcd drops such a stream's progress requests";
+  const auto cache = Must(Cache::Open(client, name + "/"));
+  const std::int64_t revision = Must(client.Put("elsewhere", "v")).header().revision();
+  const auto next = Must(Cache::Open(client, name + "2/"));
+  const auto far =
+      Must(Subscription::Open(client, {.watch = {.key = name, .start_revision = revision + 100}}));
+  const auto confirmed_last = Must(Subscription::Open(client, {.watch = {.key = name}}));
+  Must(cache->WaitFor(Must(client.Put("elsewhere", "v")).header().revision(), 20s));
+  EXPECT_EQ(far->revision(), revision + 99);
+}
+
 TEST_F(Subscriptions, ACacheLoadsManyPagesAtOneRevision) {
   for (int first = 0; first < 3000; first += 100) {
     GuardedWrite write;
@@ -100,6 +114,15 @@ TEST_F(Subscriptions, ACacheLoadsManyPagesAtOneRevision) {
   }));
   EXPECT_EQ(keys, 3000);
   EXPECT_EQ(Must(Cache::Open(client, name))->size(), 3002U);
+}
+
+TEST_F(Subscriptions, ATransactionChangesAsManyKeysAsTheServerAllows) {
+  std::vector<std::string> keys;
+  for (int i = 0; i < 128; ++i) keys.push_back(NumberedKey(name, i));
+  Must(Transact(client, keys, [&](Transaction& txn) {
+    for (const std::string& key : keys) txn.Put(key, txn.Get(key).value_or("first"));
+  }));
+  EXPECT_EQ(Get(keys.back()).value(), "first");
 }
 
 TEST_F(Subscriptions, ATransactionFetchesAtItsRevisionAndStartsAgainIfThatIsCompacted) {
