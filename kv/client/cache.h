@@ -22,8 +22,8 @@ namespace cairn::kv::client {
 struct CacheOptions {
   // Gets the first keys as puts inside Open(), and later each batch of changes once the cache shows it. An
   // event has `prev_kv` if the key existed. After a compaction, one batch stands for all changes that were
-  // missed. It runs as a subscription's callback (subscription.h), possibly before Open() has returned, and
-  // must not destroy this cache.
+  // missed. It runs as a subscription's callback (subscription_options.h), possibly before Open() has
+  // returned, and must not destroy this cache.
   std::function<void(std::span<const mvccpb::Event> changes)> on_change = {};
   // How often a linearizable read confirms that the cache is current.
   std::chrono::milliseconds check_interval{2000};

@@ -1,9 +1,5 @@
 #include "kv/client/key_turns.h"
 
-#include <stop_token>
-
-#include "raft/base/status.h"
-
 namespace cairn::kv::client {
 
 KeyTurns::Turn::Turn(KeyTurns& turns, const std::string& key) : turns_(turns) {
@@ -28,19 +24,19 @@ bool KeyTurns::Turn::is_due() const {
   return place_ == queue_->second.begin();
 }
 
-absl::Status KeyTurns::Turn::Await(const Wait& wait) const {
+bool KeyTurns::Turn::Await(std::chrono::milliseconds time, const std::stop_token& cancel,
+                           const std::stop_token& lost) const {
   const auto wake = [this] {
     const std::lock_guard lock(turns_.mu_);
     place_->notify_one();
   };
-  const std::stop_callback on_cancel(wait.cancelled(), wake);
-  const std::stop_callback on_lost(wait.lost(), wake);
+  const std::stop_callback on_cancel(cancel, wake);
+  const std::stop_callback on_lost(lost, wake);
   std::unique_lock lock(turns_.mu_);
-  while (place_ != queue_->second.begin()) {
-    CAIRN_RETURN_IF_ERROR(wait.WhyToStop());
-    place_->wait_for(lock, wait.Left());
-  }
-  return absl::OkStatus();
+  const auto is_first = [this] { return place_ == queue_->second.begin(); };
+  place_->wait_for(lock, time,
+                   [&] { return is_first() || cancel.stop_requested() || lost.stop_requested(); });
+  return is_first();
 }
 
 }  // namespace cairn::kv::client

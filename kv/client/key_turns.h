@@ -1,14 +1,12 @@
 #pragma once
 
-#include <absl/status/statusor.h>
-
+#include <chrono>
 #include <condition_variable>
 #include <list>
 #include <map>
 #include <mutex>
+#include <stop_token>
 #include <string>
-
-#include "kv/client/wait.h"
 
 namespace cairn::kv::client {
 
@@ -28,8 +26,9 @@ class KeyTurns {
     Turn& operator=(const Turn&) = delete;
 
     [[nodiscard]] bool is_due() const;
-    // Waits until it is due. The error is that of Wait::WhyToStop().
-    absl::Status Await(const Wait& wait) const;
+    // Waits until it is due, `time` has passed or a token is signalled. Returns whether it is due.
+    [[nodiscard]] bool Await(std::chrono::milliseconds time, const std::stop_token& cancel = {},
+                             const std::stop_token& lost = {}) const;
 
    private:
     KeyTurns& turns_;

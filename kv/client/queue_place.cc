@@ -136,7 +136,9 @@ absl::StatusOr<std::int64_t> QueuePlace::ReachFront(const std::string& value, co
     sibling.set_key(key_);
     sibling.set_lease(session_.lease());
     behind(sibling);
-    if (const absl::Status status = turn_->Await(wait); !status.ok()) return explained(status);
+    while (!turn_->Await(wait.Left(), wait.cancelled(), wait.lost())) {
+      if (const absl::Status status = wait.WhyToStop(); !status.ok()) return explained(status);
+    }
     holder.reset();
   }
 

@@ -56,7 +56,11 @@ void Transaction::Require(pb::Compare condition) { *conditions_.add_compare() = 
 class TransactionRun {
  public:
   TransactionRun(Client& client, const std::vector<std::string>& keys, const CallOptions& call)
-      : client_(client), keys_(keys), call_(call), wait_({.timeout = call.timeout}), backoff_(call.timeout) {
+      : client_(client),
+        keys_(keys),
+        call_(call),
+        deadline_(std::chrono::steady_clock::now() + Bounded(call.timeout)),
+        backoff_(call.timeout) {
     for (const std::string& key : keys) ranges_.push_back(GetOp(key));
   }
 
@@ -104,7 +108,8 @@ class TransactionRun {
       const KeyTurns::Turn& turn = turns_.emplace_back(client_.write_turns(), key);
       if (turn.is_due()) continue;
       has_waited = true;
-      if (!turn.Await(wait_).ok())
+      if (!turn.Await(
+              std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now())))
         return absl::UnavailableError("waited for this client's other writers until the timeout; try again");
     }
     if (has_waited) backoff_.Restart();
@@ -133,7 +138,7 @@ class TransactionRun {
   Client& client_;
   const std::vector<std::string>& keys_;
   const CallOptions& call_;
-  const Wait wait_;
+  const SteadyTime deadline_;
   ConflictBackoff backoff_;
   std::vector<pb::RequestOp> ranges_;
   ReadSet found_;

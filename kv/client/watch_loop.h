@@ -15,7 +15,8 @@
 #include <thread>
 #include <vector>
 
-#include "kv/client/subscription.h"
+#include "kv/client/kv.h"
+#include "kv/client/subscription_options.h"
 #include "kv/client/watch_set.h"
 
 namespace cairn::kv::client {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/mirror"
 )
@@ -31,11 +30,11 @@ func main() {
 	check(err)
 
 	start := time.Now()
-	keys := map[string]*mvccpb.KeyValue{}
+	keys := map[string][]byte{}
 	pages, failures := mirror.NewSyncer(client, "cache/", 0).SyncBase(ctx)
 	for page := range pages {
 		for _, kv := range page.Kvs {
-			keys[string(kv.Key)] = kv
+			keys[string(kv.Key)] = kv.Value
 		}
 	}
 	check(<-failures)

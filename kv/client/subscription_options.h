@@ -1,0 +1,30 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <chrono>
+#include <functional>
+
+#include "kv/client/call.h"
+#include "kv/client/watch.h"
+
+namespace cairn::kv::client {
+
+// The callbacks of all subscriptions of a client run on one thread, with no lock held, so one that blocks
+// delays the others. They may make calls, and open and destroy subscriptions. Any may be empty.
+struct SubscriptionOptions {
+  // Its `first` and `open_timeout` are not used.
+  WatchOptions watch = {};
+  // Gets the events of whole revisions, and with `watch.progress_notify` also responses without any.
+  std::function<void(pb::WatchResponse& response)> on_events = {};
+  // If set, the subscription never ends. It reads all keys of the range again whenever it cannot continue, as
+  // after a compaction, and passes them here. Without a start revision, Open() passes the first list itself.
+  std::function<void(pb::RangeResponse& keys)> on_list = {};
+  // Without `on_list`, gets the error that ends the subscription, as from Watcher::Next().
+  std::function<void(const absl::Status& status)> on_end = {};
+  // How often a linearizable read confirms that it is current. One read serves all subscriptions.
+  std::chrono::milliseconds check_interval{2000};
+  CallOptions call = {};  // For each page of a list.
+};
+
+}  // namespace cairn::kv::client
