@@ -7,7 +7,6 @@
 #include <memory>
 
 #include "kv/client/client.h"
-#include "kv/client/subscription_options.h"
 
 namespace cairn::kv::client {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "kv/client/kv.h"
-#include "kv/client/subscription_options.h"
+#include "kv/client/watch_options.h"
 #include "kv/client/watch_set.h"
 
 namespace cairn::kv::client {

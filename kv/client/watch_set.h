@@ -11,8 +11,8 @@
 #include <string>
 
 #include "kv/client/resuming_stream.h"
-#include "kv/client/watch.h"
 #include "kv/client/watch_cursor.h"
+#include "kv/client/watch_options.h"
 
 namespace cairn::kv::client {
 

@@ -14,7 +14,7 @@ namespace cairn::kv::client::recipes {
 
 struct ViewOptions {
   // Gets the first list inside Watch(), then every changed list as a subscription's callback
-  // (subscription_options.h). Must not destroy the view.
+  // (watch_options.h). Must not destroy the view.
   std::function<void(const Instances&)> on_change = {};
   // A read confirms the list this often, which bounds the staleness that a frozen member causes.
   std::chrono::milliseconds resync_interval{10'000};
