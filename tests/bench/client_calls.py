@@ -30,7 +30,8 @@ def main():
     with Cluster(BIN / "cairnd") as cairn, Cluster(ROOT / "build/etcd-3.5/usr/bin/etcd") as etcd:
         bench, mirror = BIN / "client_bench", etcd.directory / "mirror_load"
         run(GO / "usr/bin/go", "build", "-o", mirror, ROOT / "tests/bench/mirror_load.go", env={"PATH": os.environ["PATH"]},
-            GO111MODULE="off", GOTOOLCHAIN="local", CGO_ENABLED="0", GOPATH=str(GO / "usr/share/gocode"), GOCACHE=str(GO / "cache"))
+            GO111MODULE="off", GOTOOLCHAIN="local", CGO_ENABLED="0", GOPATH=str(GO / "usr/share/gocode"),
+            GOCACHE=str(GO / "cache"))
         for cluster in (cairn, etcd):
             run(bench, cluster.endpoints, "fill", options.keys)
         loads = {"Cache on cairn": (bench, cairn.endpoints, "cache"), "Cache on etcd": (bench, etcd.endpoints, "cache"),
