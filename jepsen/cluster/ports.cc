@@ -19,19 +19,19 @@ namespace {
 constexpr std::uint16_t kFirst = 12000;
 constexpr std::uint16_t kEnd = 32000;  // Linux's ephemeral ports start at 32768.
 
-// A port is unbound while its server is down, so an abstract socket named after it serves as a lock.
-bool ReservePort(std::uint16_t port) {
+}  // namespace
+
+// An abstract socket serves as the lock.
+bool TryLockName(std::string_view name) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  fmt::format_to(&address.sun_path[1], "cairn-port-{}", port);
+  name.copy(&address.sun_path[1], sizeof(address.sun_path) - 1);
   const int lock = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);  // Open until the process exits.
   if (lock < 0) return false;
   if (bind(lock, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0) return true;
   close(lock);
   return false;
 }
-
-}  // namespace
 
 absl::StatusOr<UniqueFd> BindPort(std::uint16_t port) {
   UniqueFd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -59,7 +59,8 @@ absl::StatusOr<std::vector<std::uint16_t>> FreePorts(std::size_t count) {
   const unsigned start = std::random_device()() % (kEnd - kFirst);
   for (unsigned step = 0; step < kEnd - kFirst && ports.size() < count; ++step) {
     const auto port = static_cast<std::uint16_t>(kFirst + (start + step) % (kEnd - kFirst));
-    if (ReservePort(port) && CheckPort(port).ok()) ports.push_back(port);
+    // A port is unbound while its server is down, so it needs a lock.
+    if (TryLockName(fmt::format("cairn-port-{}", port)) && CheckPort(port).ok()) ports.push_back(port);
   }
   if (ports.size() < count) return absl::ResourceExhaustedError("no free ports on this machine");
   return ports;

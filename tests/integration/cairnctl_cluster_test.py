@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import select
 import shutil
 import socket
 import subprocess
@@ -11,7 +12,7 @@ import tempfile
 import unittest
 
 import suite
-from cluster import cairnd_from_environment
+from cluster import cairnd_from_environment, wait_for
 from dev_test import free_base_port
 from programs import run_program
 
@@ -116,6 +117,26 @@ class ClusterCommandTest(unittest.TestCase):
         shutil.copy(self.state / "proxy.pid", other)
         self.run_verb("down", "--dir", other)
         self.assertIn("through the proxy", self.run_verb("status"))
+
+    def test_of_two_clusters_that_start_on_one_port_at_once_only_one_does(self):
+        def up(directory):
+            self.addCleanup(self.run_verb, "down", "--dir", directory)
+            return run_program(self.program, "cluster", "up", "--dir", directory, "--port", self.port, code=None,
+                               env=self.environment, cwd=self.home, timeout=120).returncode
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            codes = dict(zip("abcd", pool.map(up, "abcd"), strict=True))
+        self.assertEqual(sorted(codes.values()), [0, 1, 1, 1])
+        self.assertEqual([name for name in codes if list((self.home / name).iterdir())], [min(codes, key=codes.get)])
+
+    def test_the_nodes_end_when_their_directory_is_deleted(self):
+        self.up()
+        processes = [os.pidfd_open(int(path.read_text())) for path in self.state.glob("node*/pid")]
+        self.assertEqual(len(processes), 3)
+        wait_for(lambda: shutil.rmtree(self.state, ignore_errors=True) or not self.state.exists(), "the directory to go")
+        for process in processes:
+            self.addCleanup(os.close, process)
+            self.assertEqual(select.select([process], [], [], 30)[0], [process])
+        self.up()
 
     def test_a_port_in_use_starts_no_node(self):
         with socket.create_server(("127.0.0.1", self.port + 30001)):

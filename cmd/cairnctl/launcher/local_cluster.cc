@@ -163,8 +163,14 @@ absl::Status LaunchedCluster::Restart(int node) const {
 }
 
 absl::Status LaunchedCluster::CheckPortsOf(int node) const {
-  CAIRN_RETURN_IF_ERROR(CheckLocalPort(layout_.client_port(node)));
-  return CheckLocalPort(layout_.peer_listen_port(node));
+  for (const int port : {layout_.client_port(node), layout_.peer_listen_port(node)}) {
+    // Two launchers could both find a port free, and the second would take the first one's node for its own.
+    if (!jepsen::TryLockName(fmt::format("cairn-launch-{}", port)))
+      return absl::FailedPreconditionError(
+          fmt::format("another cluster is being started on port {}; give another --port", port));
+    CAIRN_RETURN_IF_ERROR(CheckLocalPort(port));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status LaunchedCluster::EnsureProxy() const {
