@@ -101,7 +101,8 @@ void AddServerFlags(CLI::App& app, jepsen::RunOptions& options) {
   app.add_option("--seed", options.seed, "seed for faults and requests (default: random)");
   app.add_option("--out", options.folder,
                  "the directory for history, logs and report (default: a new one here)");
-  app.add_flag("--keep", options.keep, "keep the servers' data after a pass, too");
+  app.add_flag("--keep", options.keep,
+               "keep the servers' data, or the keys in an external cluster, after a pass too");
 }
 
 jepsen::RunOptions OptionsWithoutNemesis() {

@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "jepsen/checker/header_revisions.h"
 #include "jepsen/checker/history_checkers.h"
 #include "jepsen/history/foreign/jepsen_files.h"
@@ -19,11 +22,21 @@ absl::StatusOr<std::string> WorkloadOf(const std::string& path) {
   return header.workload;
 }
 
+absl::Status NothingToJudge() {
+  return absl::InvalidArgumentError("the history has no completed operation, so there is nothing to judge");
+}
+
+absl::StatusOr<std::vector<HistoryVerdict>> CheckKeys(KeyHistory history, const CheckLimits& limits) {
+  if (std::ranges::none_of(history.operations, &KeyOperation::known)) return NothingToJudge();
+  return std::vector<HistoryVerdict>{CheckLinearizable(history, limits)};
+}
+
 // Holds the records of only one workload in memory at a time.
 absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> workloads, ListWorkloads(path));
   std::vector<HistoryVerdict> verdicts;
   HeaderRevisions headers;
+  bool has_completed = false;
   // That workload records the crashes, without which a lower revision proves nothing.
   const bool checks_headers = workloads.contains("serializable");
   for (const std::string& workload : workloads) {
@@ -32,8 +45,11 @@ absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string&
     if (checker == nullptr)
       return absl::InvalidArgumentError(fmt::format("there is no checker for the workload \"{}\"", workload));
     verdicts.push_back(checker(history));
+    has_completed =
+        has_completed || std::ranges::contains(history.operations, CallOutcome::kOk, &Operation::outcome);
     if (checks_headers) CAIRN_RETURN_IF_ERROR(headers.Add(history));
   }
+  if (!has_completed) return NothingToJudge();
   if (checks_headers) verdicts.push_back(headers.Check());
   return verdicts;
 }
@@ -45,13 +61,13 @@ absl::StatusOr<std::vector<HistoryVerdict>> CheckFile(const std::string& path, c
   CAIRN_ASSIGN_OR_RETURN(const HistoryFormat form, DetectFormat(path));
   if (form != HistoryFormat::kLines) {
     CAIRN_ASSIGN_OR_RETURN(KeyHistory history, ReadJepsen(path, form, model));
-    return std::vector<HistoryVerdict>{CheckLinearizable(history, limits)};
+    return CheckKeys(std::move(history), limits);
   }
   CAIRN_ASSIGN_OR_RETURN(const std::string workload, WorkloadOf(path));
   // Register histories can reach gigabytes, so they have a compact reader.
   if (workload == "register") {
     CAIRN_ASSIGN_OR_RETURN(KeyHistory history, ReadKeyLines(path));
-    return std::vector<HistoryVerdict>{CheckLinearizable(history, limits)};
+    return CheckKeys(std::move(history), limits);
   }
   return CheckEachWorkload(path);
 }

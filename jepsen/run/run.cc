@@ -29,6 +29,7 @@
 #include "jepsen/run/server_sizes.h"
 #include "jepsen/run/throughput.h"
 #include "jepsen/workload/workload.h"
+#include "kv/client/guarded_write.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -44,6 +45,7 @@ constexpr milliseconds kQuietPeriod{2'000};  // Minimum load time after healing.
 constexpr milliseconds kProgressTimeout{30'000};
 // Enough for the log segments, a few tables and some free space.
 constexpr std::uint64_t kSmallDiskMib = 1024;
+constexpr char kExternalPrefix[] = "cairn-torture/";  // Of all keys that runs write to an external cluster.
 
 absl::Status MakeFolder(const std::string& path) {
   std::error_code error;
@@ -68,6 +70,8 @@ class Torture {
   absl::StatusOr<std::unique_ptr<TortureCluster>> MakeCluster();
   void ChooseLinks();
   ServerSizes ChooseSizes() const;
+  absl::Status SpareOtherKeys();
+  std::string KeyPrefix() const;
   absl::Status StartCluster();
   absl::Status EnableAuth();
   absl::Status ReadVersion();
@@ -206,6 +210,27 @@ absl::Status Torture::EnableAuth() {
   return cluster_->WaitAllServing(kStartUp);
 }
 
+// A user who may not count all keys cannot show that there are no others.
+absl::Status Torture::SpareOtherKeys() {
+  const std::string everything(1, '\0');
+  kv::client::pb::TxnRequest count;
+  *count.add_success() = kv::client::GetOp(everything, kExternalPrefix);
+  *count.add_success() = kv::client::GetOp(kv::client::PrefixEnd(kExternalPrefix), everything);
+  for (auto& op : *count.mutable_success()) op.mutable_request_range()->set_count_only(true);
+  const auto counted = cluster_->client().kv().Txn(count, {.timeout = kStartUp});
+  if (!counted.ok() && !absl::IsPermissionDenied(counted.status()))
+    return Annotate(counted.status(), "cannot read the cluster");
+  const auto is_empty = [](const auto& range) { return range.response_range().count() == 0; };
+  if (counted.ok() && std::ranges::all_of(counted->responses(), is_empty)) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const auto notes, DropHarmfulWorkloads(kinds_, options_.workloads));
+  nemeses_.notes.append_range(notes);
+  return absl::OkStatus();
+}
+
+std::string Torture::KeyPrefix() const {
+  return options_.endpoints.empty() ? "" : fmt::format("{}{:x}/", kExternalPrefix, started_);
+}
+
 absl::Status Torture::Prepare() {
   CAIRN_ASSIGN_OR_RETURN(kinds_, SelectWorkloads(options_.workloads, options_.secure));
   CAIRN_RETURN_IF_ERROR(MakeFolder(PathOf("logs")));
@@ -213,6 +238,7 @@ absl::Status Torture::Prepare() {
     return absl::FailedPreconditionError(options_.folder + " has a run in it already; name another folder");
   }
   CAIRN_ASSIGN_OR_RETURN(cluster_, MakeCluster());
+  if (!options_.endpoints.empty()) CAIRN_RETURN_IF_ERROR(SpareOtherKeys());
   if (options_.line) cluster_->network().SetLines(*options_.line);
   if (const std::optional<MigrationOptions>& migration = options_.migration) {
     CAIRN_ASSIGN_OR_RETURN(migration_, migration->way == "swap"
@@ -254,24 +280,24 @@ absl::Status Torture::ReadVersion() {
 // ---- The run ----
 
 void Torture::StartWorkloads() {
-  WorkloadContext stage{
-      .endpoints = cluster_->endpoints(),
-      .channel = channel_,
-      .clients_per_node = options_.clients,
-      .max_rate = options_.max_rate,
-      .seed = options_.seed,
-      .prefix = options_.endpoints.empty() ? "" : fmt::format("cairn-torture/{:x}/", started_),
-      .recorder = recorder_.get(),
-      .healthy_since = [this]() -> std::optional<Nanoseconds> {
-        const Nanoseconds since = healthy_since_;
-        return since < 0 ? std::nullopt : std::optional(since);
-      },
-      .clocks =
-          [this] {
-            const ClockGain& gain = cluster_->clock_gain();
-            return ClocksGained{.lower = gain.LowerBound().count(),
-                                .upper = gain.UpperBound(std::chrono::steady_clock::now()).count()};
-          }};
+  WorkloadContext stage{.endpoints = cluster_->endpoints(),
+                        .channel = channel_,
+                        .clients_per_node = options_.clients,
+                        .max_rate = options_.max_rate,
+                        .seed = options_.seed,
+                        .prefix = KeyPrefix(),
+                        .recorder = recorder_.get(),
+                        .healthy_since = [this]() -> std::optional<Nanoseconds> {
+                          const Nanoseconds since = healthy_since_;
+                          return since < 0 ? std::nullopt : std::optional(since);
+                        },
+                        .clocks =
+                            [this] {
+                              const ClockGain& gain = cluster_->clock_gain();
+                              return ClocksGained{
+                                  .lower = gain.LowerBound().count(),
+                                  .upper = gain.UpperBound(std::chrono::steady_clock::now()).count()};
+                            }};
   // etcd and earlier releases respond with the full TTL however late, and an external cluster may be far
   // away. A paused member cannot take back a response that it was about to send.
   if (options_.target == "cairn" && !migration_ && options_.upgrade_to.empty() && cluster_->servers() > 0) {
@@ -376,6 +402,14 @@ void Torture::Execute() {
   }
   archive_.reset();
   if (serializable_ != nullptr) RecordRollbacks(*cluster_, *serializable_);
+  // The keys of a failed run are evidence.
+  if (!options_.endpoints.empty() && !options_.keep && checks_.run_verdict() != RunVerdict::kFail) {
+    const kv::client::pb::RequestOp all =
+        kv::client::DeleteOp(KeyPrefix(), kv::client::PrefixEnd(KeyPrefix()));
+    const absl::Status deleted =
+        cluster_->client().kv().Delete(all.request_delete_range(), {.timeout = kHeal}).status();
+    if (!deleted.ok()) fmt::print(stderr, "the keys below {} remain: {}\n", KeyPrefix(), MessageOf(deleted));
+  }
 }
 
 // ---- Results ----

@@ -67,11 +67,13 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
   for (const std::string& word : options.nemeses) {
     if (word == "none") continue;
     bool known = false;
+    bool is_available = word == "all";
     for (const NemesisKind& kind : NemesisKinds()) {
       if (word == "all" ? !kind.in_all && !options.self_managed : !MatchesName(word, kind)) continue;
       known = true;
       const std::string reason = UnavailableReason(kind, options, capabilities);
       if (reason.empty()) {
+        is_available = true;
         if (!std::ranges::contains(selection.kinds, &kind)) selection.kinds.push_back(&kind);
       } else if (word != kind.name) {
         selection.notes.push_back(fmt::format("without {}: {}", kind.name, reason));
@@ -82,6 +84,9 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
     }
     if (!known)
       return absl::InvalidArgumentError(fmt::format("--nemesis {} is not known; --help lists them", word));
+    if (!is_available)
+      return absl::InvalidArgumentError(
+          fmt::format("--nemesis {} is not available; {}", word, selection.notes.back()));
   }
   return selection;
 }
@@ -108,6 +113,21 @@ absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vect
       return absl::InvalidArgumentError(fmt::format("--workload {} is not known; --help lists them", name));
   }
   return selected;
+}
+
+absl::StatusOr<std::vector<std::string>> DropHarmfulWorkloads(std::vector<const WorkloadKind*>& kinds,
+                                                              const std::vector<std::string>& names) {
+  std::vector<std::string> notes;
+  for (const WorkloadKind* kind : kinds) {
+    if (kind->harm.empty()) continue;
+    const std::string reason = fmt::format("the cluster may hold other keys, and it {}", kind->harm);
+    if (std::ranges::contains(names, kind->name))
+      return absl::InvalidArgumentError(
+          fmt::format("--workload {} needs an empty cluster: {}", kind->name, reason));
+    notes.push_back(fmt::format("without the workload {}: {}", kind->name, reason));
+  }
+  std::erase_if(kinds, [](const WorkloadKind* kind) { return !kind->harm.empty(); });
+  return notes;
 }
 
 }  // namespace cairn::jepsen

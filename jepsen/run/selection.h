@@ -24,11 +24,17 @@ struct Capabilities {
 };
 
 // Resolves --nemesis. "all" and prefixes such as "partition" select the available matches, and "none"
-// nothing. Returns InvalidArgument for an unknown name, or an exact name that is unavailable.
+// nothing. Returns InvalidArgument for an unknown name, an exact name that is unavailable, or a prefix of
+// which nothing is available.
 absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabilities& capabilities);
 
 // Resolves --workload. "mixed" selects every available workload with `in_mixed`.
 absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,
                                                                  bool has_auth);
+
+// For a cluster that holds other keys: removes the workloads that would harm it, and returns a note on each.
+// InvalidArgument if `names` has one of them.
+absl::StatusOr<std::vector<std::string>> DropHarmfulWorkloads(std::vector<const WorkloadKind*>& kinds,
+                                                              const std::vector<std::string>& names);
 
 }  // namespace cairn::jepsen

@@ -131,6 +131,8 @@ struct WorkloadKind {
   bool needs_auth = false;  // It runs only with --secure.
   // If not 0, each member gets a volume of this size, which the workload fills. It then runs alone.
   std::uint64_t fills_mib = 0;
+  // What it does to the whole cluster, beyond its own keys. It then spares a cluster that holds others.
+  std::string_view harm = {};
 };
 const std::vector<WorkloadKind>& WorkloadKinds();
 

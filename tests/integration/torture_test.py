@@ -11,10 +11,12 @@ import unittest
 import cluster
 import pki
 import suite
+from ctl import ctl
 from programs import run_program, succeeds
 
 CAIRND = os.environ["CAIRND"]
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).parent / "cairn-torture"
+HEADER = '{"cairn_history":1,"workload":"%s","nodes":3,"seed":7}\n'
 
 
 class TortureTest(unittest.TestCase):
@@ -107,6 +109,26 @@ class TortureTest(unittest.TestCase):
             self.assertEqual(run.returncode, 0, run)
             self.assertIn("without kill: the cluster is external", run.stderr)
             self.assertFalse((self.folder / "data").exists())
+
+    def test_a_cluster_with_other_keys_keeps_their_history_and_gets_no_other_fault(self):
+        with cluster.Cluster(CAIRND) as running:
+            for value in ("old", "new"):
+                ctl(running.endpoints, "put", "config", value)
+            flags = ["--time=3s", "--clients=1", "--min-rate=0", "--endpoints", running.endpoints]
+            for flag, error in (("--workload=watch", "needs an empty cluster"), ("--nemesis=partition", "is not available")):
+                refused = self.torture(*flags, flag)
+                self.assertEqual((refused.returncode, error in refused.stderr), (2, True), refused)
+            run = self.torture(*flags)
+            self.assertEqual(run.returncode, 0, run)
+            self.assertIn("without the workload watch", run.stderr)
+            self.assertEqual(ctl(running.endpoints, "get", "", "--prefix", "--rev=2"), b"config\nold\n")
+            self.assertEqual(ctl(running.endpoints, "get", "", "--prefix"), b"config\nnew\n")
+
+    def test_a_history_without_a_completed_operation_does_not_pass(self):
+        for workload in ("register", "counter", "mixed"):
+            history = self.directory / f"{workload}.jsonl"
+            history.write_text(HEADER % workload)
+            self.assertIn("nothing to judge", run_program(TORTURE, "check", history, code=2).stderr)
 
     def test_nodes_can_have_network_namespaces(self):
         run = self.torture("--time", "10s", "--seed", "3", "--workload", "register", "--nemesis", "partition", "--namespaces")
