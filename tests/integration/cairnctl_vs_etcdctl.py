@@ -155,6 +155,12 @@ def without_leader_id(output):
     return re.sub(rb',"leader_id":\d+', b"", output)
 
 
+def without_first_revision(output):
+    """In the header of a watch's response, etcdctl prints the store's revision, and cairnctl that of the last event."""
+    varint = rb"[\x80-\xff]*[\x00-\x7f]"
+    return re.sub(rb"\A\n[\x00-\x7f](\x08%b\x10%b)\x18%b" % ((varint,) * 3), rb"\1", output)
+
+
 def normalised(tool, output, status=False):
     output = without_leader_id(output)
     if tool.name == "etcdctl":
@@ -511,6 +517,8 @@ def compare(reference, tested, arguments, stdin, options):
             status = True
         # Which revisions a batch of a watch is told with differs from run to run, not which events.
         shown = normalised(tool, out, status)
+        if options.get("until") == "protobuf":
+            shown = without_first_revision(shown)
         # etcdctl prints its help on standard output when a flag is unknown.
         if b"unknown flag" in err:
             shown = b""

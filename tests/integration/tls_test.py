@@ -16,7 +16,6 @@ from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait
 from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context, valid_between
 from programs import run
 
-PING = bytes([0, 0, 8, 6, 0, 0, 0, 0, 0]) + b"any peer"
 
 
 def reaches_grpc(address, context):
@@ -296,9 +295,10 @@ class SharedAuthorityTest(unittest.TestCase):
             self.assertEqual(connection.recv(9)[3:4], b"\x04")
             self.enable_authentication(cluster)
             wait_for(lambda: not any(reaches_grpc(node.peer, database) for node in cluster.nodes), "the rejection")
+            # Open connections are checked periodically. One that stays open runs into the socket's timeout.
             with contextlib.suppress(ConnectionError):
-                connection.sendall(PING)
-                self.assertNotIn(PING[9:], b"".join(iter(lambda: connection.recv(4096), b"")))
+                while connection.recv(4096):
+                    pass
         wait_for_log(first, "'database': it is valid for no member's host")
         self.assertTrue(reaches_grpc(first.client, database))
         stop(first)
