@@ -12,6 +12,7 @@ import termios
 import unittest
 
 import suite
+from cairnctl_vs_etcdctl import without_leader_id
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
 from ctl import CAIRNCTL
 from programs import environment, run_program, running
@@ -61,7 +62,8 @@ class LikeEtcdctlTest(unittest.TestCase):
                    for program in (CAIRNCTL, "etcdctl")]
         for command, *pair in zip(commands, *results):
             with self.subTest(command):
-                self.assertEqual(*[(each.returncode, each.stdout, re.findall("(?m)^Error: .*", each.stderr)) for each in pair])
+                self.assertEqual(*[(each.returncode, without_leader_id(each.stdout.encode(errors="surrogateescape")),
+                                    re.findall("(?m)^Error: .*", each.stderr)) for each in pair])
         self.assertTrue(server.out("user", "list", "-w", "fields").endswith('"Users" : "root"\n'))
         self.assertRegex(server.out("user", "list", "-w", "table"), r"\| +root \|")
 
