@@ -2,7 +2,7 @@
 cairn_library(cairnctl_parts
   SOURCES cli/child_process.cc cli/command_context.cc cli/destination.cc cli/endpoint_set.cc cli/etcd_names.cc cli/exit_code.cc
           cli/flags.cc cli/global_options.cc cli/help.cc cli/input_file.cc cli/invocation.cc cli/line_reader.cc cli/password.cc
-          cli/guard_channel.cc cli/guard_process.cc cli/guarded_command.cc cli/process_tree.cc cli/reader_monitor.cc
+          cli/group_witness.cc cli/guard_channel.cc cli/guard_process.cc cli/guarded_command.cc cli/process_tree.cc cli/reader_monitor.cc
           cli/signals.cc cli/suggested_command.cc cli/ttl.cc
           commands/cluster.cc commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
           commands/auth/auth.cc commands/auth/cert.cc commands/auth/role.cc commands/auth/user.cc

@@ -17,7 +17,7 @@ from pathlib import Path
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import CAIRNCTL, Background, ctl
-from programs import environment, run_program
+from programs import environment, run_program, running
 
 # Scripts print the ID of a process that the test then follows.
 DAEMON = "echo pid $$; exec sleep 120"
@@ -157,6 +157,25 @@ class CommandTest(HoldTestCase):
         holder.process.stdin.flush()
         self.assert_exit(holder, 7)
         self.assertEqual(self.keys(), [])
+
+    def test_sigterm_to_the_process_group_arrives_once(self):
+        script = ("import signal\n"
+                  "signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM, signal.SIGUSR1])\n"
+                  "print('ready', flush=True)\n"
+                  "signal.sigwait([signal.SIGTERM])\n"
+                  "print('first', flush=True)\n"
+                  "signal.sigwait([signal.SIGUSR1])\n"
+                  "print(signal.SIGTERM in signal.sigpending())")
+        lock = [CAIRNCTL, "--endpoints", self.cluster.endpoints, "lock", self.name, "--", sys.executable, "-c", script]
+        with running(*lock, env=environment(), stdout=subprocess.PIPE, process_group=0) as holder:
+            self.assertEqual(holder.stdout.readline(), b"ready\n")
+            holder.send_signal(signal.SIGSTOP)  # Or the two signals could merge into one.
+            os.killpg(holder.pid, signal.SIGTERM)
+            self.assertEqual(holder.stdout.readline(), b"first\n")
+            holder.send_signal(signal.SIGCONT)
+            wait_for(lambda: "ShdPnd:\t0000000000000000" in Path(f"/proc/{holder.pid}/status").read_text(), "the SIGTERM's turn")
+            holder.send_signal(signal.SIGUSR1)
+            self.assertEqual(holder.communicate(timeout=20)[0], b"False\n")
 
     def test_sigterm_ends_what_the_command_leaves_behind(self):
         holder = self.start("lock", self.name, "--kill-after=500ms", "--", "sh", "-c", FAMILY)

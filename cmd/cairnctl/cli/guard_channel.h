@@ -17,8 +17,8 @@ struct GuardMessage {
     kVariable,  // `text` is NAME=value, for the command's environment.
     kStart,
     kHeartbeat,
-    kSignal,          // cairnctl has received the signal `number`.
-    kKeyboardSignal,  // Likewise, but the terminal has sent it to the whole process group.
+    kSignal,       // cairnctl has received the signal `number`.
+    kGroupSignal,  // Likewise, but it has gone to the whole process group.
     kTerminate,
     // From the guard.
     kCannotStart,  // `number` is errno.

@@ -81,6 +81,9 @@ class Guard {
     // The command stays in cairnctl's job and keeps the terminal. What stops or kills that job must spare the
     // guard.
     setsid();
+    // A SIGTERM to the group may have come before the command existed, and cairnctl does not pass that on.
+    if (sigset_t pending; sigpending(&pending) == 0 && sigismember(&pending, SIGTERM) == 1)
+      kill(command_, SIGTERM);
     last_heartbeat_ = Clock::now();
     return true;
   }
@@ -120,10 +123,10 @@ class Guard {
       Terminate(options_.kill_orphan_after);
     } else if (order->kind == Kind::kTerminate) {
       Terminate(options_.kill_after);
-    } else if (order->kind == Kind::kSignal || order->kind == Kind::kKeyboardSignal) {
+    } else if (order->kind == Kind::kSignal || order->kind == Kind::kGroupSignal) {
       was_asked_to_stop_ = was_asked_to_stop_ || AsksToStop(order->number);
-      // Many programs take a second Ctrl-C as the order to skip their cleanup.
-      const bool has_it = order->kind == Kind::kKeyboardSignal && getpgid(command_) == group_;
+      // Many programs take a second signal as the order to skip their cleanup.
+      const bool has_it = order->kind == Kind::kGroupSignal && getpgid(command_) == group_;
       if (!status_ && !has_it) kill(command_, order->number);
     }
   }

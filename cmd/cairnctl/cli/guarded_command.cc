@@ -32,6 +32,7 @@ GuardedCommand::~GuardedCommand() {
 
 absl::StatusOr<GuardedCommand::Result> GuardedCommand::Run(const std::vector<std::string>& variables) {
   for (const std::string& variable : variables) channel_.Send({.kind = Kind::kVariable, .text = variable});
+  has_started_ = true;
   channel_.Send({.kind = Kind::kStart});
   const Thread heartbeats("ctl-heartbeat", [this](const std::stop_token& stop) {
     while (SleepUnlessStopped(stop, options_.heartbeat_timeout / 8))
@@ -47,10 +48,11 @@ absl::StatusOr<GuardedCommand::Result> GuardedCommand::Run(const std::vector<std
   return absl::UnknownError("the command was killed with its guard process; its own children may still run");
 }
 
-void GuardedCommand::Forward(const siginfo_t& signal) const {
+void GuardedCommand::Forward(const siginfo_t& signal) {
   // The kernel's SIGHUP may have gone only to the session's leader.
   const bool is_typed = signal.si_code == SI_KERNEL && signal.si_signo != SIGHUP;
-  channel_.Send({.kind = is_typed ? Kind::kKeyboardSignal : Kind::kSignal, .number = signal.si_signo});
+  const bool group_has_it = is_typed || (signal.si_signo == SIGTERM && has_started_ && witness_.GroupGotIt());
+  channel_.Send({.kind = group_has_it ? Kind::kGroupSignal : Kind::kSignal, .number = signal.si_signo});
 }
 
 void GuardedCommand::Terminate() const { channel_.Send({.kind = Kind::kTerminate}); }

@@ -2,12 +2,14 @@
 
 #include <absl/status/statusor.h>
 
+#include <atomic>
 #include <csignal>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "cmd/cairnctl/cli/child_process.h"
+#include "cmd/cairnctl/cli/group_witness.h"
 #include "cmd/cairnctl/cli/guard_process.h"
 
 namespace cairn::ctl {
@@ -38,8 +40,9 @@ class GuardedCommand {
   // REQUIRES: called at most once.
   absl::StatusOr<Result> Run(const std::vector<std::string>& variables);
 
-  // Any thread may call these two. Before Run(), they keep the command from starting.
-  void Forward(const siginfo_t& signal) const;
+  // Other threads may call these two, but only one of them Forward(). Before Run(), they keep the command
+  // from starting.
+  void Forward(const siginfo_t& signal);
   void Terminate() const;
 
  private:
@@ -49,6 +52,8 @@ class GuardedCommand {
   const GuardOptions options_;
   GuardChannel channel_;
   const pid_t guard_;
+  GroupWitness witness_;
+  std::atomic<bool> has_started_ = false;
 };
 
 }  // namespace cairn::ctl
