@@ -191,6 +191,10 @@ class JsonLinesPrinter final : public JsonPrinter {
       JsonLine line;
       line.Bytes("type", mvccpb::Event::EventType_Name(event.type())).KeyValue(event.kv());
       if (event.has_prev_kv()) line.Raw("previous", JsonLine().KeyValue(event.prev_kv()).Object());
+      // The revision of a key from --initial may be long compacted.
+      const std::int64_t reached = response.header().revision();
+      if (&event == &*response.events().rbegin() && reached > event.kv().mod_revision())
+        line.Number("watch_from", reached + 1);
       out += line.Line();
     }
     return out;

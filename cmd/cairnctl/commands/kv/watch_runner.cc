@@ -19,7 +19,7 @@ using std::chrono::steady_clock;
 constexpr milliseconds kPollInterval{1000};
 // An ordinary failover takes less, and is not worth a warning.
 constexpr milliseconds kOutageNoticeDelay{2000};
-// By this much, the check for a quiet cluster may overrun --timeout.
+// By this much, each of the two steps of CatchUp() may overrun --timeout.
 constexpr milliseconds kQuietCheckTimeout{2000};
 
 std::string QuotedList(const std::vector<std::string>& words) {
@@ -153,18 +153,36 @@ void WatchRunner::ReportOutage() {
   }
 }
 
-absl::Status WatchRunner::CheckQuiet() {
+absl::Status WatchRunner::CatchUp() {
+  constexpr milliseconds kProgressInterval{50};
   if (limits_.timeout == milliseconds(0)) return absl::OkStatus();  // The keys have just been read.
-  CAIRN_RETURN_IF_ERROR(watcher_->status());
+  const auto failed = [this](const absl::Status& why) {
+    return context_.Report(FailedTo("watch until the timeout", why));
+  };
   // The stream takes seconds to notice a member that hangs or has lost its quorum.
   kv::client::CallOptions call = context_.call_options();
   call.timeout = std::min(call.timeout, kQuietCheckTimeout);
-  return context_.client().kv().Get(kv::client::RevisionRequest(plan_.options.key), call).status();
+  const auto read = context_.client().kv().Get(kv::client::RevisionRequest(plan_.options.key), call);
+  if (!read.ok()) return failed(read.status());
+  const auto end = steady_clock::now() + kQuietCheckTimeout;
+  std::int64_t reached = watcher_->next_revision() - 1;
+  while (events_left_ != 0 && reached < read->header().revision()) {
+    // A proxy drops progress requests, so a stream that is served has to do.
+    if (steady_clock::now() >= end)
+      return watcher_->status().ok() ? absl::OkStatus() : failed(watcher_->status());
+    watcher_->RequestProgress();
+    absl::StatusOr<pb::WatchResponse> response = watcher_->Next(kProgressInterval);
+    if (absl::IsDeadlineExceeded(response.status())) continue;
+    if (!response.ok()) return ReportEnd(response.status());
+    reached = response->header().revision();
+    if (!response->events().empty()) CAIRN_RETURN_IF_ERROR(Deliver(*std::move(response)));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status WatchRunner::ReportTimeout() {
-  if (const absl::Status quiet = CheckQuiet(); !quiet.ok())
-    return context_.Report(FailedTo("watch until the timeout", quiet));
+  CAIRN_RETURN_IF_ERROR(CatchUp());
+  if (events_left_ == 0) return absl::OkStatus();
   if (events_left_) {
     context_.Err(fmt::format("Error: timed out after {} of {} events\n", *limits_.count - *events_left_,
                              *limits_.count));

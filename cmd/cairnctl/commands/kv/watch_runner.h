@@ -42,8 +42,9 @@ class WatchRunner {
   absl::Status Deliver(pb::WatchResponse response);
   // Says when the cluster stops serving the watch, and when it does so again.
   void ReportOutage();
-  // OK if the lack of events means that nothing has changed.
-  absl::Status CheckQuiet();
+  // Delivers what was committed before the timeout, which may have passed while the output or the command was
+  // slow. OK if no event is missing, or the count is reached.
+  absl::Status CatchUp();
   absl::Status ReportTimeout();
   absl::Status ReportEnd(const absl::Status& status);
 
