@@ -21,7 +21,7 @@ namespace cairn::kv::client {
 
 struct CacheOptions {
   // Gets the first keys as puts inside Open(), and later each batch of changes once the cache shows it. An
-  // event has `prev_kv` if the key existed. After a compaction, one batch stands for all changes that were
+  // event has `prev_kv` if the key existed. After a new list, one batch stands for all changes that were
   // missed. It runs as a subscription's callback (watch_options.h), possibly before Open() has
   // returned, and must not destroy this cache.
   std::function<void(std::span<const mvccpb::Event> changes)> on_change = {};

@@ -15,7 +15,8 @@ Client::Client(std::vector<Endpoint> endpoints, const ChannelOptions& options, s
       auth_(caller_),
       lock_turns_(std::make_unique<KeyTurns>()),
       write_turns_(std::make_unique<KeyTurns>()),
-      watch_loop_(std::make_unique<WatchLoop>(endpoints_, kv_)) {}
+      watch_loop_(std::make_unique<WatchLoop>(endpoints_, kv_)),
+      lock_loop_(std::make_unique<WatchLoop>(endpoints_, kv_)) {}
 
 Client::~Client() = default;
 

@@ -61,6 +61,9 @@ class Client {
 
   // For the library's own classes.
   WatchLoop& watch_loop() { return *watch_loop_; }
+  WatchLoop& lock_loop() {
+    return *lock_loop_;
+  }  // Apart, so that no callback delays the news of a lost lock.
   KeyTurns& lock_turns() { return *lock_turns_; }
   KeyTurns& write_turns() { return *write_turns_; }
 
@@ -83,6 +86,7 @@ class Client {
   const std::unique_ptr<KeyTurns> lock_turns_;
   const std::unique_ptr<KeyTurns> write_turns_;
   const std::unique_ptr<WatchLoop> watch_loop_;
+  const std::unique_ptr<WatchLoop> lock_loop_;
 };
 
 }  // namespace cairn::kv::client

@@ -37,8 +37,8 @@ class Lock {
   absl::StatusOr<bool> TryAcquire(const CallOptions& options = {});
 
   // Signalled when the present hold ends: the key is deleted, the session is lost, or the lock is released or
-  // destroyed. It is signalled already if the lock is not held. The first call starts a Subscription, on
-  // whose thread the token's callbacks may run.
+  // destroyed. It is signalled already if the lock is not held. The first call starts a watch, on whose
+  // thread the token's callbacks may run. That thread serves all locks of the client.
   std::stop_token lost();
 
   // OK even if the lock is no longer held. After an error, the session releases it in the background.

@@ -8,7 +8,7 @@
 #include "kv/client/failure.h"
 #include "kv/client/guarded_write.h"
 #include "kv/client/queue_keys.h"
-#include "kv/client/subscription.h"
+#include "kv/client/watch_loop.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -60,7 +60,7 @@ pb::RangeRequest FrontOfQueue(std::string_view name) {
 class QueuePlace::LossMonitor {
  public:
   LossMonitor(Session& session, const std::string& key, std::int64_t created, std::int64_t held_at)
-      : on_session_lost_(session.lost(), Signal{lost_}) {
+      : on_session_lost_(session.lost(), Signal{lost_}), loop_(session.client().lock_loop()) {
     const Signal signal{lost_};
     const auto on_events = [signal](const pb::WatchResponse& response) {
       if (std::ranges::contains(response.events(), mvccpb::Event::DELETE, &mvccpb::Event::type)) signal();
@@ -68,13 +68,14 @@ class QueuePlace::LossMonitor {
     const auto on_list = [signal, created](const pb::RangeResponse& found) {
       if (found.kvs().empty() || found.kvs(0).create_revision() != created) signal();
     };
-    auto subscription = Subscription::Open(
-        session.client(),
-        {.watch = {.key = key, .start_revision = held_at + 1}, .on_events = on_events, .on_list = on_list});
-    CAIRN_ASSERT(subscription.ok(), "with a start revision: {}", MessageOf(subscription.status()));
-    subscription_ = *std::move(subscription);
+    subscriber_ = std::make_shared<Subscriber>(SubscriptionOptions{
+        .watch = {.key = key, .start_revision = held_at + 1}, .on_events = on_events, .on_list = on_list});
+    loop_.Add(subscriber_);
   }
-  ~LossMonitor() { lost_.request_stop(); }
+  ~LossMonitor() {
+    lost_.request_stop();
+    loop_.Remove(subscriber_);
+  }
 
   LossMonitor(const LossMonitor&) = delete;
   LossMonitor& operator=(const LossMonitor&) = delete;
@@ -90,7 +91,8 @@ class QueuePlace::LossMonitor {
 
   std::stop_source lost_;
   const std::stop_callback<Signal> on_session_lost_;
-  std::unique_ptr<Subscription> subscription_;
+  WatchLoop& loop_;
+  std::shared_ptr<Subscriber> subscriber_;
 };
 
 QueuePlace::QueuePlace(Session& session, std::string_view name)

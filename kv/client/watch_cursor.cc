@@ -3,9 +3,19 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 namespace cairn::kv::client {
+namespace {
+
+// 0 for a deletion, as for a key that does not exist.
+std::size_t HashOfVersion(const mvccpb::KeyValue& kv) {
+  if (kv.version() == 0) return 0;
+  return std::hash<std::string_view>()(kv.value()) + static_cast<std::size_t>(kv.mod_revision());
+}
+
+}  // namespace
 
 void WatchCursor::Observe(const pb::ResponseHeader& header) {
   seen_ = std::max(seen_, header.revision());
@@ -20,6 +30,18 @@ bool WatchCursor::IsOtherCluster(const pb::ResponseHeader& header, const Origin&
     const auto known = origin_->incarnations().find(member.first);
     return known != origin_->incarnations().end() && known->second != member.second;
   });
+}
+
+std::optional<pb::RangeRequest> WatchCursor::LastEventRequest() const {
+  if (last_key_.empty()) return std::nullopt;
+  pb::RangeRequest request;
+  request.set_key(last_key_);
+  request.set_revision(delivered_);
+  return request;
+}
+
+bool WatchCursor::HasLastEvent(const pb::RangeResponse& response) const {
+  return (response.kvs().empty() ? 0 : HashOfVersion(response.kvs(0))) == last_hash_;
 }
 
 void WatchCursor::OnCreated(const pb::ResponseHeader& header, Origin origin) {
@@ -52,7 +74,10 @@ absl::StatusOr<std::optional<pb::WatchResponse>> WatchCursor::OnResponse(pb::Wat
   if (absl::Status status = DropDelivered(response); !status.ok()) return status;
   if (response.events().empty()) return std::nullopt;
   // Not the header's revision: while a watch catches up, that is ahead of what the response holds.
-  delivered_ = response.events().rbegin()->kv().mod_revision();
+  const mvccpb::KeyValue& last = response.events().rbegin()->kv();
+  delivered_ = last.mod_revision();
+  last_key_ = last.key();
+  last_hash_ = HashOfVersion(last);
   resume_ = std::max(resume_, delivered_ + 1);
   response.mutable_header()->set_revision(delivered_);
   return response;

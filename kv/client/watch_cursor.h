@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "kv/client/proto.h"
 
@@ -34,6 +35,11 @@ class WatchCursor {
   // The highest revision that the cluster has reported. No linearizable read can be below it.
   [[nodiscard]] std::int64_t seen_revision() const { return seen_; }
 
+  // A read of the last event's key at its revision, if there was an event.
+  [[nodiscard]] std::optional<pb::RangeRequest> LastEventRequest() const;
+  // Whether the response to that request shows that event.
+  [[nodiscard]] bool HasLastEvent(const pb::RangeResponse& response) const;
+
   // The server confirmed the watch.
   void OnCreated(const pb::ResponseHeader& header, Origin origin);
 
@@ -55,6 +61,8 @@ class WatchCursor {
   std::int64_t seen_ = 0;
   std::uint64_t cluster_id_ = 0;  // 0: unknown. A proxy may leave it out.
   Origin origin_;
+  std::string last_key_;  // Of the last event, whose revision is `delivered_`. Empty if there was none.
+  std::size_t last_hash_ = 0;
   std::optional<pb::WatchResponse> fragments_;  // The incomplete response so far.
 };
 

@@ -196,6 +196,13 @@ void WatchLoop::OnUpdate(WatchSet::Update& update, Lock& lock) {
     revision = update.response.header().revision();
     if (options.on_events && (!update.response.events().empty() || options.watch.progress_notify))
       CallBack(*subscriber, lock, [&] { options.on_events(update.response); });
+  } else if (update.follows_restart && options.on_list) {
+    // Revisions cannot show that the member's data is not an older copy that has caught up in number.
+    watching_.erase(found);
+    subscriber->watch_id.reset();
+    to_remove_.push_back(update.id);
+    to_list_.push_back(subscriber);
+    work_.notify_all();
   } else if (update.kind == Kind::kEnded) {
     watching_.erase(found);
     subscriber->watch_id.reset();

@@ -34,7 +34,8 @@ struct SubscriptionOptions {
   // Gets the events of whole revisions, and with `watch.progress_notify` also responses without any.
   std::function<void(pb::WatchResponse& response)> on_events = {};
   // If set, the subscription never ends. It reads all keys of the range again whenever it cannot continue, as
-  // after a compaction, and passes them here. Without a start revision, Open() passes the first list itself.
+  // after a compaction or a restart of its member, and passes them here. Without a start revision, Open()
+  // passes the first list itself.
   std::function<void(pb::RangeResponse& keys)> on_list = {};
   // Without `on_list`, gets the error that ends the subscription, as from Watcher::Next().
   std::function<void(const absl::Status& status)> on_end = {};

@@ -120,7 +120,7 @@ pb::WatchRequest WatchSet::CreateRequest(const Watch& watch) const {
 void WatchSet::ForgetStream() {
   to_create_.clear();
   for (auto& [id, watch] : watches_) {
-    watch.server_id.reset();
+    if (std::exchange(watch.server_id, std::nullopt)) watch.heard_at = heard_at_;
     watch.cursor.OnStreamStart();
     to_create_.push_back(id);
   }
@@ -131,11 +131,13 @@ void WatchSet::ForgetStream() {
   highest_server_id_ = -1;
   has_response_ = is_served_ = false;
   origin_ = nullptr;
+  member_started_ = SteadyTime::min();
   read_revision_.reset();
 }
 
 void WatchSet::OnResponse(pb::WatchResponse& response) {
   if (!std::exchange(has_response_, true)) ReadOrigin(response);
+  heard_at_ = std::chrono::steady_clock::now();
   if (response.canceled()) return OnCancelled(response);
   if (response.created()) return OnCreated(response);
   if (response.watch_id() == kAllWatches && response.events().empty()) return OnProgress(response);
@@ -151,8 +153,11 @@ void WatchSet::ReadOrigin(pb::WatchResponse& response) {
   std::string encoded;
   auto origin = std::make_shared<v1::WatchOrigin>();
   if (unknown.SerializeToString(&encoded) && origin->ParseFromString(encoded) &&
-      !origin->incarnations().empty())
+      !origin->incarnations().empty()) {
+    const auto uptime = static_cast<std::int64_t>(std::min<std::uint64_t>(origin->uptime_ms(), INT64_MAX));
+    member_started_ = std::chrono::steady_clock::now() - Bounded(std::chrono::milliseconds(uptime));
     origin_ = std::move(origin);
+  }
   unknown.Clear();
 }
 
@@ -176,34 +181,49 @@ void WatchSet::OnCreated(pb::WatchResponse& response) {
   member_id_ = response.header().member_id();
   is_served_ = true;
   stream_.Succeeded();
-  updates_.push_back({.id = id, .kind = Kind::kConfirmed, .resume_revision = watch.cursor.resume_revision()});
+  updates_.push_back({.id = id,
+                      .kind = Kind::kConfirmed,
+                      .resume_revision = watch.cursor.resume_revision(),
+                      .follows_restart = FollowsRestart(watch)});
   if (!response.events().empty()) Deliver(id, std::move(response));
+}
+
+bool WatchSet::CheckStore(Id id, const pb::ResponseHeader& header) {
+  Watch& watch = watches_.at(id);
+  const absl::StatusOr<std::string> mismatch =
+      watch.cursor.IsOtherCluster(header, origin_)
+          ? absl::StatusOr<std::string>("the watch has met another cluster than the one on which it began")
+          : FindRollback(watch, header.revision());
+  if (!mismatch.ok()) {
+    watch.server_id.reset();
+    Abandon(fmt::format("the node cannot confirm the watch's position: {}", MessageOf(mismatch.status())));
+  } else if (!mismatch->empty()) {
+    End(id, OtherStore(*mismatch, stream_.endpoint()));
+  }
+  return mismatch.ok() && mismatch->empty();
 }
 
 // A server accepts a watch from a future revision, so a store that has gone back would leave it silent. A
 // member that merely lags looks the same, until a linearizable read tells them apart.
-bool WatchSet::CheckStore(Id id, const pb::ResponseHeader& header) {
-  const Watch& watch = watches_.at(id);
+absl::StatusOr<std::string> WatchSet::FindRollback(const Watch& watch, std::int64_t revision) {
   const std::int64_t seen = watch.cursor.seen_revision();
-  if (watch.cursor.IsOtherCluster(header, origin_)) {
-    End(id,
-        OtherStore("the watch has met another cluster than the one on which it began", stream_.endpoint()));
-    return false;
+  if (std::max(revision, read_revision_.value_or(0)) < seen) {
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse current, Read(RevisionRequest(watch.options.key)));
+    read_revision_ = current.header().revision();
+    if (*read_revision_ < seen)
+      return fmt::format("the store has gone back from revision {} to {}", seen, *read_revision_);
   }
-  if (std::max(header.revision(), read_revision_.value_or(0)) >= seen) return true;
-  const absl::StatusOr<std::int64_t> current = ReadRevision(watch.options.key);
-  if (!current.ok()) {
-    Abandon(fmt::format("the node is behind the watch: {}", MessageOf(current.status())));
-    return false;
-  }
-  read_revision_ = *current;
-  if (*current >= seen) return true;
-  End(id, OtherStore(fmt::format("the store has gone back from revision {} to {}", seen, *current),
-                     stream_.endpoint()));
-  return false;
+  // An older copy of the data may have passed that revision again.
+  const std::optional<pb::RangeRequest> last_event = watch.cursor.LastEventRequest();
+  if (!last_event || !FollowsRestart(watch)) return "";
+  const absl::StatusOr<pb::RangeResponse> found = Read(*last_event);
+  if (absl::IsOutOfRange(found.status())) return "";  // It is compacted.
+  CAIRN_RETURN_IF_ERROR(found.status());
+  if (watch.cursor.HasLastEvent(*found)) return "";
+  return fmt::format("the store has gone back: it lacks the event of revision {}", last_event->revision());
 }
 
-absl::StatusOr<std::int64_t> WatchSet::ReadRevision(const std::string& key) {
+absl::StatusOr<pb::RangeResponse> WatchSet::Read(const pb::RangeRequest& request) {
   const std::size_t endpoint = stream_.endpoint_index();
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + open_timeout_);
@@ -211,10 +231,10 @@ absl::StatusOr<std::int64_t> WatchSet::ReadRevision(const std::string& key) {
   pb::RangeResponse response;
   grpc::Status status = stream_.token().Attach(endpoint, open_timeout_, context);
   if (status.ok())
-    status = pb::KV::NewStub(endpoints_.channel(endpoint))->Range(&context, RevisionRequest(key), &response);
+    status = pb::KV::NewStub(endpoints_.channel(endpoint))->Range(&context, request, &response);
   status = RejectEmpty(status, response);
   if (!status.ok()) return ToStatus(status, stream_.endpoint());
-  return response.header().revision();
+  return response;
 }
 
 // Some releases of etcd respond to the request ahead of their events, which a resumed watch would then skip.

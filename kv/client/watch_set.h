@@ -37,6 +37,9 @@ class WatchSet {
     std::int64_t resume_revision = 0;  // For a watch that continues after this update.
     pb::WatchResponse response = {};
     absl::Status status = {};  // Why it ended.
+    // With kConfirmed: the member has started since the watch last heard of the cluster, perhaps on older
+    // data.
+    bool follows_restart = false;
   };
 
   // Without `first`, it begins at the endpoint that responded last.
@@ -74,6 +77,7 @@ class WatchSet {
   struct Watch {
     WatchOptions options;
     WatchCursor cursor;
+    SteadyTime heard_at = std::chrono::steady_clock::now();  // From the cluster, before the present stream.
     std::optional<std::int64_t> server_id = {};  // Set while it is confirmed on the present stream.
     bool has_logged_in_again = false;            // Since its last confirmation.
   };
@@ -86,7 +90,10 @@ class WatchSet {
   void OnCreated(pb::WatchResponse& response);
   // Whether the store may continue the watch. If not, the watch or the stream has ended.
   bool CheckStore(Id id, const pb::ResponseHeader& header);
-  absl::StatusOr<std::int64_t> ReadRevision(const std::string& key);
+  // Why the store cannot continue the watch, or else empty.
+  absl::StatusOr<std::string> FindRollback(const Watch& watch, std::int64_t revision);
+  absl::StatusOr<pb::RangeResponse> Read(const pb::RangeRequest& request);
+  [[nodiscard]] bool FollowsRestart(const Watch& watch) const { return watch.heard_at < member_started_; }
   void OnProgress(const pb::WatchResponse& response);
   void OnCancelled(const pb::WatchResponse& response);
   void Deliver(Id id, pb::WatchResponse response);
@@ -114,6 +121,8 @@ class WatchSet {
   bool is_served_ = false;
   WatchCursor::Origin origin_;  // Not null if the server is cairn's.
   std::uint64_t member_id_ = 0;
+  SteadyTime member_started_ = SteadyTime::min();  // No earlier than the truth. Unknown with etcd.
+  SteadyTime heard_at_;
   std::optional<std::int64_t> read_revision_;  // Of a linearizable read since the stream has opened.
 };
 

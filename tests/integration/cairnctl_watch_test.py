@@ -44,6 +44,8 @@ class WatchTest(unittest.TestCase):
         self.write_history()
         self.ctl("compaction", "5")
         self.assertEqual(self.events("--initial", "--count=4"), [("k/z", 2), ("k/a", 3), ("k/b", 3), ("k/c", 4)])
+        last = self.ctl("watch", "k/", "--prefix", "--initial", "--count=4", "-w", "jsonl").splitlines()[-1]
+        self.assertEqual(json.loads(last)["watch_from"], 6)
         watch = self.start("watch", "k/", "--prefix", "--initial", "--count=5")
         watch.expect(b"k/c")
         self.ctl("del", "k/z")
@@ -98,6 +100,34 @@ class WatchTest(unittest.TestCase):
         self.node.start()
         self.assertEqual(watch.process.wait(timeout=30), 5, watch.output())
         self.assertRegex(watch.output(), rb"Error: .*another cluster(.|\n)*--initial")
+
+    def test_an_older_copy_of_the_data_ends_it_although_that_has_passed_its_revision(self):
+        self.ctl("put", "k", "kept")
+        self.node.kill()
+        shutil.copytree(self.node.data, f"{self.node.data}.copy", symlinks=True)
+        self.node.start()
+        self.cluster.wait_ready()
+        watch = self.start("watch", "k", "--rev=1")
+        for is_copy in (False, True):
+            self.ctl("put", "k", "lost")
+            watch.expect(b"lost", 1 + is_copy)
+            watch.process.send_signal(signal.SIGSTOP)
+            self.node.kill()
+            if is_copy:
+                self.node.data = self.node.data.with_suffix(".copy")
+            self.node.start()
+            self.cluster.wait_ready()
+            for _ in range(9 if is_copy else 1):
+                self.ctl("put", "other", "v")
+            watch.process.send_signal(signal.SIGCONT)
+        self.assertEqual(watch.process.wait(timeout=30), 5, watch.output())
+        self.assertIn(b"lacks the event of revision 5", watch.output())
+
+    def test_a_slow_command_does_not_hide_what_came_before_the_timeout(self):
+        self.ctl("put", "k", "first")
+        script = f'test $ETCD_WATCH_REVISION != 2 || {{ {CAIRNCTL} --endpoints {self.cluster.endpoints} put k next; sleep 3; }}'
+        printed = self.ctl("watch", "k", "--initial", "--count=2", "--timeout=3s", "--", "sh", "-c", script)
+        self.assertIn(b"k\nnext\n", printed)
 
     def test_every_position_resumes_without_a_gap(self):
         self.write_history()

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -113,24 +114,26 @@ class ClientPageTest(unittest.TestCase):
         self.assertEqual(tokens, sorted(tokens))
         self.assertGreater(len(set(tokens)), 1, "the outage has ended the first leader's session")
 
-    def test_the_cache_lists_again_after_a_compaction_and_on_a_new_cluster(self):
+    def test_the_cache_lists_again_after_a_compaction_on_an_older_copy_and_on_a_new_cluster(self):
         nodes = self.cluster.nodes
         self.start("cache", "cache")
         self.assert_mode_arrives(nodes, "first")
-        for wipes, mode in ((False, "compacted"), (True, "wiped")):
+        for puts, mode in ((2, "compacted"), (12, "copy"), (24, "new")):
             self.processes["cache"].send_signal(signal.SIGSTOP)
             for node in nodes:
                 node.kill()
-                if wipes:
-                    node.data = node.data.with_suffix(".new")
             for node in nodes:
+                if mode == "compacted":
+                    shutil.copytree(node.data, node.data.with_suffix(".copy"), symlinks=True)
+                else:
+                    node.data = node.data.with_suffix(f".{mode}")
                 node.start()
             self.cluster.wait_ready()
             self.at(nodes, "put", "config/mode", mode)
-            # A new store gets past the cache's revision, so that only its origin tells it from the old one.
-            for _ in range(12 if wipes else 2):
+            # The store gets past the cache's revision, so that revisions alone do not tell it from the last one.
+            for _ in range(puts):
                 written = json.loads(self.at(nodes, "put", "other", "v", "-w", "json"))
-            if not wipes:
+            if mode == "compacted":
                 self.at(nodes, "compaction", written["header"]["revision"])
             self.processes["cache"].send_signal(signal.SIGCONT)
             wait_for(lambda m=mode: self.lines("cache")[-1] == f"mode: {m}", lambda: self.lines("cache")[-3:])

@@ -6,6 +6,7 @@
 #include <optional>
 #include <thread>
 
+#include "kv/client/subscription.h"
 #include "tests/eventually.h"
 #include "tests/kv/client/queue_fixture.h"
 
@@ -119,6 +120,22 @@ TEST_F(LockTest, TellsItsHolderWhenTheKeyIsGone) {
   EXPECT_FALSE(second.stop_requested());
   ASSERT_TRUE(session->Close().ok());
   EXPECT_TRUE(second.stop_requested());
+}
+
+TEST_F(LockTest, TellsItsHolderWhileASubscriptionsCallbackBlocks) {
+  const auto session = Open();
+  Lock lock(*session, "l");
+  ASSERT_TRUE(lock.Acquire().ok());
+  const std::stop_token lost = lock.lost();
+  std::atomic<bool> has_returned = false;
+  const auto block = [&](const pb::WatchResponse&) {
+    cluster.Delete(lock.key());
+    EXPECT_TRUE(Eventually([&] { return lost.stop_requested(); }));
+    has_returned = true;
+  };
+  const auto busy = Subscription::Open(client, {.watch = {.key = "k"}, .on_events = block}).value();
+  cluster.Put("k", "v");
+  EXPECT_TRUE(Eventually([&] { return has_returned.load(); }, seconds(60)));
 }
 
 TEST_F(LockTest, TellsItsHolderOfADeletionThatWasCompacted) {

@@ -30,9 +30,12 @@ bool WantsOrigin(const etcdserverpb::WatchRequest& request) {
 }
 
 // Appended to a response, these fields become part of it.
-Bytes EncodeOrigin(const Members& members) {
+Bytes EncodeOrigin(const Backend& backend) {
   cairn::v1::WatchOrigin origin;
-  for (const MemberInfo& member : members.members) {
+  origin.set_uptime_ms(static_cast<std::uint64_t>((std::chrono::steady_clock::now() - backend.started) /
+                                                  std::chrono::milliseconds(1)));
+  const std::shared_ptr<const Members> members = backend.deps.members();
+  for (const MemberInfo& member : members->members) {
     if (member.incarnation) (*origin.mutable_incarnations())[member.id.value()] = member.incarnation->value();
   }
   return Bytes::Own(origin.SerializeAsString());
@@ -221,8 +224,7 @@ class WatchDriver final : public StreamDriver, private Completion {
     std::optional<EncodedMessage> response = stream_->Take();
     ChargeCatchUp();
     if (!response || discard_responses_) return std::nullopt;
-    if (std::exchange(owes_origin_, false))
-      response->push_back(EncodeOrigin(*call_.backend().deps.members()));
+    if (std::exchange(owes_origin_, false)) response->push_back(EncodeOrigin(call_.backend()));
     call_.load().Add({.sent_bytes = SizeOf(*response)});
     return EncodePieces(*response);
   }
