@@ -17,7 +17,6 @@ from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context, valid_betw
 from programs import run
 
 
-
 def reaches_grpc(address, context):
     host, port = address.split(":")
     with socket.create_connection((host, port), timeout=20) as plain:
