@@ -21,7 +21,7 @@ absl::Status Lock::Acquire(const WaitOptions& options) {
 }
 
 absl::StatusOr<bool> Lock::TryAcquire(const CallOptions& options) {
-  const absl::Status status = Acquire({.timeout = std::chrono::milliseconds(0), .call = options});
+  absl::Status status = Acquire({.timeout = std::chrono::milliseconds(0), .call = options});
   if (!status.ok() && !IsHeldByAnother(status)) return status;
   return status.ok();
 }

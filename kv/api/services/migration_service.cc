@@ -44,10 +44,8 @@ Task ServeThroughUpstream(UnaryCall& call, UnaryCall::Handler local) {
   // Only all members together can tell a direct write from a forwarded one, and the upstream reaches no peer.
   if (method.service == services::kMigration && method.name == "Cutover" &&
       call.backend().deps.follow.state().phase == FollowPhase::kFollowing) {
-    const auto request = call.Parse<cairn::v1::MigrationRequest>();
-    CAIRN_CO_RETURN_IF_ERROR(request.status());
-    if (!(*request)->ignore_writers())
-      CAIRN_CO_RETURN_IF_ERROR(co_await Diagnostics::CheckNoDirectWrites(call));
+    CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::MigrationRequest>());
+    if (!request->ignore_writers()) CAIRN_CO_RETURN_IF_ERROR(co_await Diagnostics::CheckNoDirectWrites(call));
   }
   bool served = false;
   call.backend().deps.follow.upstream->Serve(

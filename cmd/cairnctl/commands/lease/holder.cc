@@ -40,7 +40,7 @@ class Holder {
       : context_(context), interrupt_(interrupt), session_(session), claim_(claim) {}
 
   absl::Status Acquire(std::optional<milliseconds> timeout) {
-    const absl::Status status =
+    absl::Status status =
         claim_.Acquire({.cancel = interrupt_.token(),
                         .timeout = timeout,
                         .call = context_.call_options(),
