@@ -188,10 +188,10 @@ TEST(Check, AnEdnRegisterStartsAtZeroByDefault) {
       "; a comment\n[{:type :invoke, :process 1, :f :read, :value nil}\n {:type :ok, :process 1, :f :read, "
       ":value ";
   EXPECT_EQ(CheckContent(read + "0}]").code, kPassed);
-  EXPECT_EQ(CheckContent(read + "nil}]").code, kPassed);
+  EXPECT_EQ(CheckContent(read + "nil}]").code, kUndecided) << "such a read says nothing";
   EXPECT_EQ(CheckContent(read + "3}]").code, kFailed);
   EXPECT_EQ(CheckContent(read + "0}]", {"--model", "etcd-register"}).code, kFailed);
-  EXPECT_EQ(CheckContent("[]").code, kPassed);
+  EXPECT_EQ(CheckContent("[]").code, kUndecided);
 }
 
 TEST(Check, NamingAModelDoesNotMakeAnotherKindARegister) {
