@@ -188,9 +188,9 @@ class DeadEndpointsTest(unittest.TestCase):
         watch.expect(b"after")
         self.assertEqual(watch.output(), b"PUT\nw\nbefore\nPUT\nw\nafter\n")
         holder.assert_running()
-        self.assertEqual(waiter.output(), b"")
+        self.assertEqual(waiter.output(), b"waiting for " + holder.output().split()[0] + b"\n")
         holder.process.terminate()
-        waiter.expect(b"l/")
+        waiter.expect(b"l/", 2)
         for node in others:
             ctl(endpoints, "move-leader", node.name)
             wait_for(lambda n=node: n.metric("etcd_server_is_leader") == 1, f"{node.name} to lead")

@@ -119,6 +119,7 @@ FOREIGN = {"ETCD_CFG_CLIENT_CERT_AUTH", "ETCD_CFG_CLIENT_CLIENT_CERT_AUTH", "ETC
 # The settings in no group, with the reasons.
 LEFT_OUT = {
     **each("starts no member", "help version"),
+    "CAIRN_UNIT": "only names the unit in the commands that doctor suggests",
     "config-file": "the third member of each group gets its flags through it",
     **each("removes the other members; see force_test.py", "force-new-cluster force-new-cluster-bump-amount"),
     **each("needs a DNS server and excludes --initial-cluster; see discovery_test.py", "discovery-srv discovery-srv-name"),

@@ -214,7 +214,7 @@ class MixedLostMajorityTest(LostMajorityCase):
         wipe(*lost)
         start_listening(*lost)
         self.cluster.wait_ready(lost)
-        self.assert_split(survivor, lost, [b"first"], [])
+        self.assert_stopped_by(survivor, *lost)
 
 
 @unittest.skipUnless(RELEASED and ETCD, "RELEASED_CAIRND is not set, or etcd is missing")
