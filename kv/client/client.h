@@ -61,9 +61,8 @@ class Client {
 
   // For the library's own classes.
   WatchLoop& watch_loop() { return *watch_loop_; }
-  WatchLoop& lock_loop() {
-    return *lock_loop_;
-  }  // Apart, so that no callback delays the news of a lost lock.
+  // Locks have their own loop, so that no subscription's callback delays Lock::lost().
+  WatchLoop& lock_loop() { return *lock_loop_; }
   KeyTurns& lock_turns() { return *lock_turns_; }
   KeyTurns& write_turns() { return *write_turns_; }
 

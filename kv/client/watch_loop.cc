@@ -197,7 +197,7 @@ void WatchLoop::OnUpdate(WatchSet::Update& update, Lock& lock) {
     if (options.on_events && (!update.response.events().empty() || options.watch.progress_notify))
       CallBack(*subscriber, lock, [&] { options.on_events(update.response); });
   } else if (update.follows_restart && options.on_list) {
-    // Revisions cannot show that the member's data is not an older copy that has caught up in number.
+    // A restarted member may have an older copy of the data, which revisions alone do not show.
     watching_.erase(found);
     subscriber->watch_id.reset();
     to_remove_.push_back(update.id);

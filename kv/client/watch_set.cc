@@ -175,7 +175,11 @@ void WatchSet::OnCreated(pb::WatchResponse& response) {
   Watch& watch = found->second;
   watch.server_id = response.watch_id();
   by_server_id_[response.watch_id()] = id;
-  if (!CheckStore(id, response.header())) return;
+  if (absl::Status checked = CheckStore(watch, response.header()); !checked.ok()) {
+    if (NeedsNewList(checked)) return End(id, std::move(checked));
+    watch.server_id.reset();  // Unconfirmed, so it keeps `heard_at` for the next stream.
+    return Abandon(fmt::format("the node cannot confirm the watch's position: {}", MessageOf(checked)));
+  }
   watch.cursor.OnCreated(response.header(), origin_);
   watch.has_logged_in_again = false;
   member_id_ = response.header().member_id();
@@ -188,39 +192,29 @@ void WatchSet::OnCreated(pb::WatchResponse& response) {
   if (!response.events().empty()) Deliver(id, std::move(response));
 }
 
-bool WatchSet::CheckStore(Id id, const pb::ResponseHeader& header) {
-  Watch& watch = watches_.at(id);
-  const absl::StatusOr<std::string> mismatch =
-      watch.cursor.IsOtherCluster(header, origin_)
-          ? absl::StatusOr<std::string>("the watch has met another cluster than the one on which it began")
-          : FindRollback(watch, header.revision());
-  if (!mismatch.ok()) {
-    watch.server_id.reset();
-    Abandon(fmt::format("the node cannot confirm the watch's position: {}", MessageOf(mismatch.status())));
-  } else if (!mismatch->empty()) {
-    End(id, OtherStore(*mismatch, stream_.endpoint()));
-  }
-  return mismatch.ok() && mismatch->empty();
-}
-
-// A server accepts a watch from a future revision, so a store that has gone back would leave it silent. A
-// member that merely lags looks the same, until a linearizable read tells them apart.
-absl::StatusOr<std::string> WatchSet::FindRollback(const Watch& watch, std::int64_t revision) {
+absl::Status WatchSet::CheckStore(const Watch& watch, const pb::ResponseHeader& header) {
+  const auto other_store = [this](const std::string& why) { return OtherStore(why, stream_.endpoint()); };
+  if (watch.cursor.IsOtherCluster(header, origin_))
+    return other_store("the watch has met another cluster than the one on which it began");
+  // A server accepts a watch from a future revision, so a store that has gone back would leave it silent. A
+  // member that merely lags looks the same, until a linearizable read tells them apart.
   const std::int64_t seen = watch.cursor.seen_revision();
-  if (std::max(revision, read_revision_.value_or(0)) < seen) {
+  if (std::max(header.revision(), read_revision_.value_or(0)) < seen) {
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse current, Read(RevisionRequest(watch.options.key)));
     read_revision_ = current.header().revision();
     if (*read_revision_ < seen)
-      return fmt::format("the store has gone back from revision {} to {}", seen, *read_revision_);
+      return other_store(
+          fmt::format("the store has gone back from revision {} to {}", seen, *read_revision_));
   }
   // An older copy of the data may have passed that revision again.
   const std::optional<pb::RangeRequest> last_event = watch.cursor.LastEventRequest();
-  if (!last_event || !FollowsRestart(watch)) return "";
+  if (!last_event || !FollowsRestart(watch)) return absl::OkStatus();
   const absl::StatusOr<pb::RangeResponse> found = Read(*last_event);
-  if (absl::IsOutOfRange(found.status())) return "";  // It is compacted.
+  if (absl::IsOutOfRange(found.status())) return absl::OkStatus();  // It is compacted.
   CAIRN_RETURN_IF_ERROR(found.status());
-  if (watch.cursor.HasLastEvent(*found)) return "";
-  return fmt::format("the store has gone back: it lacks the event of revision {}", last_event->revision());
+  if (watch.cursor.HasLastEvent(*found)) return absl::OkStatus();
+  return other_store(
+      fmt::format("the store has gone back: it lacks the event of revision {}", last_event->revision()));
 }
 
 absl::StatusOr<pb::RangeResponse> WatchSet::Read(const pb::RangeRequest& request) {

@@ -88,10 +88,8 @@ class WatchSet {
   void OnResponse(pb::WatchResponse& response);
   void ReadOrigin(pb::WatchResponse& response);
   void OnCreated(pb::WatchResponse& response);
-  // Whether the store may continue the watch. If not, the watch or the stream has ended.
-  bool CheckStore(Id id, const pb::ResponseHeader& header);
-  // Why the store cannot continue the watch, or else empty.
-  absl::StatusOr<std::string> FindRollback(const Watch& watch, std::int64_t revision);
+  // Returns OtherStore() if the store cannot continue the watch, or the error of a read that would have told.
+  absl::Status CheckStore(const Watch& watch, const pb::ResponseHeader& header);
   absl::StatusOr<pb::RangeResponse> Read(const pb::RangeRequest& request);
   [[nodiscard]] bool FollowsRestart(const Watch& watch) const { return watch.heard_at < member_started_; }
   void OnProgress(const pb::WatchResponse& response);
