@@ -118,7 +118,7 @@ class ClusterCommandTest(unittest.TestCase):
         self.run_verb("down", "--dir", other)
         self.assertIn("through the proxy", self.run_verb("status"))
 
-    def test_of_two_clusters_that_start_on_one_port_at_once_only_one_does(self):
+    def test_of_several_clusters_that_start_on_one_port_at_once_only_one_does(self):
         def up(directory):
             self.addCleanup(self.run_verb, "down", "--dir", directory)
             return run_program(self.program, "cluster", "up", "--dir", directory, "--port", self.port, code=None,

@@ -17,7 +17,7 @@ from pathlib import Path
 import suite
 from cluster import Cluster, cairnd_from_environment, wait_for
 from ctl import CAIRNCTL, Background, ctl
-from programs import environment, run_program, running
+from programs import environment, run_program, running, succeeds
 
 # Scripts print the ID of a process that the test then follows.
 DAEMON = "echo pid $$; exec sleep 120"
@@ -176,6 +176,23 @@ class CommandTest(HoldTestCase):
             wait_for(lambda: "ShdPnd:\t0000000000000000" in Path(f"/proc/{holder.pid}/status").read_text(), "the SIGTERM's turn")
             holder.send_signal(signal.SIGUSR1)
             self.assertEqual(holder.communicate(timeout=20)[0], b"False\n")
+
+    def test_sigterm_to_the_process_group_reaches_a_command_that_is_about_to_start(self):
+        first = self.start("lock", self.name)
+        first.expect(self.name.encode())
+        lock = [CAIRNCTL, "--endpoints", self.cluster.endpoints, "lock", self.name, "--", "sleep", "120"]
+        with running(*lock, env=environment(), stderr=subprocess.PIPE, process_group=0) as holder:
+            self.assertIn(b"waiting for", holder.stderr.readline())
+            threads = Path(f"/proc/{holder.pid}/task")
+            children = (threads / f"{holder.pid}/children").read_text().split()
+            [guard] = [int(pid) for pid in children if Path(f"/proc/{pid}/comm").read_text() != "cat\n"]
+            self.addCleanup(end_if_running, guard)
+            os.kill(guard, signal.SIGSTOP)
+            first.process.terminate()
+            wait_for(lambda: succeeds("grep", "-q", "ctl-heartbeat", *threads.glob("*/comm")), "the order to start")
+            os.killpg(holder.pid, signal.SIGTERM)
+            os.kill(guard, signal.SIGCONT)
+            self.assertEqual(holder.wait(timeout=20), -signal.SIGTERM)
 
     def test_sigterm_ends_what_the_command_leaves_behind(self):
         holder = self.start("lock", self.name, "--kill-after=500ms", "--", "sh", "-c", FAMILY)

@@ -115,7 +115,8 @@ class TortureTest(unittest.TestCase):
             for value in ("old", "new"):
                 ctl(running.endpoints, "put", "config", value)
             flags = ["--time=3s", "--clients=1", "--min-rate=0", "--endpoints", running.endpoints]
-            for flag, error in (("--workload=watch", "needs an empty cluster"), ("--nemesis=partition", "is not available")):
+            for flag, error in (("--workload=watch", "needs an empty cluster"), ("--workload=members", "needs an empty cluster"),
+                                ("--nemesis=partition", "is not available")):
                 refused = self.torture(*flags, flag)
                 self.assertEqual((refused.returncode, error in refused.stderr), (2, True), refused)
             run = self.torture(*flags)
@@ -123,6 +124,8 @@ class TortureTest(unittest.TestCase):
             self.assertIn("without the workload watch", run.stderr)
             self.assertEqual(ctl(running.endpoints, "get", "", "--prefix", "--rev=2"), b"config\nold\n")
             self.assertEqual(ctl(running.endpoints, "get", "", "--prefix"), b"config\nnew\n")
+            self.assertEqual(self.torture(*flags, "--workload=register", "--keep", folder="kept").returncode, 0)
+            self.assertIn(b"cairn-torture/", ctl(running.endpoints, "get", "", "--prefix", "--keys-only"))
 
     def test_a_history_without_a_completed_operation_does_not_pass(self):
         for workload in ("register", "counter", "mixed"):
