@@ -26,4 +26,5 @@ cairn_proto_library(cairn_proto_admin
 cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto
   STUBS cairn/diagnosis.proto cairn/follow.proto cairn/history.proto cairn/usage.proto
   DEPS cairn_proto_admin)
+cairn_proto_library(cairn_proto_supervisor MESSAGES cairn/supervisor.proto)
 cairn_proto_library(cairn_proto_test_stubs STUBS cairn/member_changes.proto health/health.proto DEPS cairn_proto_admin)

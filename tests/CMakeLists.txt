@@ -36,4 +36,4 @@ add_subdirectory(checks)
 get_directory_property(benchmarks DIRECTORY bench BUILDSYSTEM_TARGETS)
 cairn_on_demand(cairn_benchmarks ${benchmarks} client_bench make_etcd_snapshot recipes_bench)
 cairn_on_demand(cairn_test_helpers apply_alone increments objects_shell recipes_actor recipes_live_test
-  job_queue_example registry_example topic_example)
+  job_queue_example registry_example scripted_torture topic_example)

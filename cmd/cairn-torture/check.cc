@@ -49,6 +49,8 @@ std::string ToJson(const jepsen::HistoryVerdict& verdict) {
   nlohmann::ordered_json json;
   json["name"] = verdict.check;
   json["verdict"] = NameOf(verdict.validity);
+  json["promise"] = jepsen::GuaranteeOf(verdict.check);
+  json["judged"] = fmt::format("{} operations", verdict.judged);
   if (!verdict.reason.empty()) json["reason"] = verdict.reason;
   if (!verdict.operations.empty()) json["witness"] = jepsen::WitnessToJson(verdict);
   return jepsen::Printable(DumpJson(json));
@@ -57,7 +59,9 @@ std::string ToJson(const jepsen::HistoryVerdict& verdict) {
 std::string ToText(const jepsen::HistoryVerdict& verdict) {
   const std::string reason = jepsen::Printable(verdict.reason);
   if (verdict.validity == jepsen::Validity::kValid) {
-    return fmt::format("{}: yes{}{}", verdict.check, verdict.reason.empty() ? "" : ", ", reason);
+    return fmt::format("{}: yes{}{}\n  {} Judged: {} operations.", verdict.check,
+                       verdict.reason.empty() ? "" : ", ", reason, jepsen::GuaranteeOf(verdict.check),
+                       verdict.judged);
   }
   if (verdict.validity == jepsen::Validity::kUndecided) {
     return fmt::format("{}: not decided; {}", verdict.check, reason);

@@ -1,8 +1,11 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <map>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cmd/cairn-torture/run_flags.h"
@@ -20,11 +23,15 @@ namespace {
 constexpr char kIntroduction[] =
     "Starts a cluster on this machine, injects faults under load, heals it and checks\nthe history: PASS "
     "(exit code 0), FAIL, or VOID when too few operations succeeded (both 1).\n"
-    "The history, the logs and report.html are written to --out.";
+    "The history, the logs and report.html are written to --out.\n\n"
+    "After --, a command takes the place of the load, and the run fails if it does. It finds the\n"
+    "cluster in ETCDCTL_ENDPOINTS. The faults go on until it exits; with --time, it gets SIGTERM then.";
 
 std::string Tables() {
   std::string text = "Faults (--nemesis):\n";
+  std::string_view group;
   for (const jepsen::NemesisKind& kind : jepsen::NemesisKinds()) {
+    if (std::exchange(group, kind.group) != kind.group) text += fmt::format(" {}\n", group);
     text += fmt::format("  {:<19} {}\n", kind.name, kind.summary);
   }
   text += "\nWorkloads (--workload):\n";
@@ -35,7 +42,8 @@ std::string Tables() {
          "\nExamples:\n"
          "  cairn-torture run --time 10m --nemesis all --workload mixed\n"
          "  cairn-torture run --nemesis kill,partition --nodes 5 --seed 7\n"
-         "  cairn-torture run --target etcd --nemesis pause\n";
+         "  cairn-torture run --target etcd --nemesis pause\n"
+         "  cairn-torture run --time 60s -- python3 my_program.py\n";
 }
 
 void AddCredentialFlags(CLI::App& app, jepsen::RunOptions& options) {
@@ -82,6 +90,16 @@ int Run(int argc, char** argv) {
   options.workloads = {"mixed"};
   std::int64_t seconds = options.time.count();
 
+  // CLI11 would add the words after `--` to a list of faults or workloads.
+  const std::span arguments(argv, static_cast<std::size_t>(argc));
+  const auto dashes = std::ranges::find(arguments, std::string_view("--"));
+  if (dashes != arguments.end()) {
+    options.user_command.assign(dashes + 1, arguments.end());
+    if (options.user_command.empty())
+      return PrintError(absl::InvalidArgumentError("a command must follow --"));
+    argc = static_cast<int>(dashes - arguments.begin());
+  }
+
   CLI::App app(kIntroduction, "cairn-torture run");
   app.footer(Tables());
   app.add_option("--time", seconds, "how long to inject faults: 90s, 10m, 2h")
@@ -117,7 +135,7 @@ int Run(int argc, char** argv) {
       ->check(CLI::ExistingFile)
       ->excludes("--endpoints");
   app.add_flag("--self-managed", options.self_managed,
-               "self-managed membership; adds the managed, operator and degraded faults to all")
+               "self-managed membership; adds the degraded and lasting faults to all")
       ->excludes("--endpoints");
   app.add_flag("--archive", options.archive,
                "write an archive, and compare restores from it with the cluster's states")
@@ -132,7 +150,12 @@ int Run(int argc, char** argv) {
   AddCredentialFlags(app, options);
   AddServerFlags(app, options);
   app.get_option("--secure")->excludes("--endpoints");
-  return ParseAndRun(app, argc, argv, options, [&] { options.time = std::chrono::seconds(seconds); });
+  return ParseAndRun(app, argc, argv, options, [&] {
+    options.time = std::chrono::seconds(seconds);
+    if (options.user_command.empty()) return;
+    if (app.count("--time") == 0) options.time = jepsen::kNoTimeLimit;
+    if (app.count("--workload") == 0) options.workloads.clear();
+  });
 }
 
 // cairn-torture failover: measures write unavailability after a leader failure.

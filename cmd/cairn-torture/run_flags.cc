@@ -1,12 +1,12 @@
 #include "cmd/cairn-torture/run_flags.h"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/str_replace.h>
 #include <absl/time/clock.h>
 #include <absl/time/time.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <random>
@@ -17,6 +17,7 @@
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/history/printable.h"
 #include "jepsen/run/run.h"
+#include "kv/model/text.h"
 #include "raft/base/status.h"
 
 namespace cairn::torture {
@@ -25,6 +26,27 @@ namespace {
 std::string NextToThisProgram(const char* name) {
   std::error_code error;
   return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / name).string();
+}
+
+// One that works when it is pasted: quoted, with the seed, without the folder that this run takes, and with a
+// variable in place of a password, because it is printed and stored.
+std::string CommandToRepeat(const std::vector<std::string>& arguments, const jepsen::RunOptions& options) {
+  const std::string program = program_invocation_name;
+  std::string command = kv::ShellWord(
+      program.contains('/') ? std::filesystem::absolute(program).lexically_normal().string() : program);
+  for (std::size_t i = 0; i < arguments.size(); ++i) {
+    const std::string flag = arguments[i].substr(0, arguments[i].find('='));
+    if (flag != "--out" && flag != "--seed" && flag != "--user") {
+      command += " " + kv::ShellWord(arguments[i]);
+    } else if (flag == arguments[i]) {
+      ++i;  // Its value.
+    }
+  }
+  if (!options.user.empty())
+    command += fmt::format(R"( --user {}:"${{PASSWORD:?}}")", kv::ShellWord(options.user));
+  command += fmt::format(" --seed {}{}", options.seed, options.user_command.empty() ? "" : " --");
+  for (const std::string& word : options.user_command) command += " " + kv::ShellWord(word);
+  return command;
 }
 
 void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
@@ -38,13 +60,7 @@ void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
   std::error_code error;
   options.folder = std::filesystem::absolute(options.folder, error).string();
   options.server = std::filesystem::absolute(options.server, error).string();
-  options.command = "cairn-torture";
-  for (int i = 0; i < argc; ++i) options.command += fmt::format(" {}", argv[i]);
-  if (!options.user.empty()) {  // The command is printed and stored.
-    absl::StrReplaceAll({{options.user + ":" + options.password, options.user + ":PASSWORD"}},
-                        &options.command);
-  }
-  if (!options.command.contains("--seed")) options.command += fmt::format(" --seed {}", options.seed);
+  options.command = CommandToRepeat({argv, argv + argc}, options);
 }
 
 int RunAndPrint(const jepsen::RunOptions& options) {
@@ -58,6 +74,10 @@ int RunAndPrint(const jepsen::RunOptions& options) {
   }
   if (options.self_managed && options.target != "cairn") {
     fmt::print(stderr, "Error: --self-managed needs --target cairn\n");
+    return kUndecided;
+  }
+  if (options.archive && options.time == jepsen::kNoTimeLimit) {
+    fmt::print(stderr, "Error: with a command, --archive needs --time\n");
     return kUndecided;
   }
   jepsen::InterruptOnSignals();

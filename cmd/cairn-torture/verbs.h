@@ -9,13 +9,14 @@ enum VerbExitCode : int {
   kUndecided = 2,  // An error, or the checker reached a limit.
 };
 
+// Dispatches to the verb in the first argument.
+int Main(int argc, char** argv);
+
 // The verbs. `argv` starts with the verb. Each returns a VerbExitCode.
 int Check(int argc, char** argv);
 int Failover(int argc, char** argv);
 int Kills(int argc, char** argv);
 int Migrate(int argc, char** argv);
-int Proxy(int argc, char** argv);
-int Regions(int argc, char** argv);
 int Report(int argc, char** argv);
 int Run(int argc, char** argv);
 

@@ -4,8 +4,9 @@ cairn_library(cairnctl_parts
           cli/flags.cc cli/global_options.cc cli/help.cc cli/input_file.cc cli/invocation.cc cli/line_reader.cc cli/password.cc
           cli/group_witness.cc cli/guard_channel.cc cli/guard_process.cc cli/guarded_command.cc cli/process_tree.cc cli/reader_monitor.cc
           cli/signals.cc cli/suggested_command.cc cli/ttl.cc
-          commands/cluster.cc commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
+          commands/completion.cc commands/context.cc commands/registry.cc commands/version.cc
           commands/auth/auth.cc commands/auth/cert.cc commands/auth/role.cc commands/auth/user.cc
+          commands/cluster/faults.cc commands/cluster/nodes.cc commands/cluster/start.cc
           commands/diagnose/alarm.cc commands/diagnose/check.cc commands/diagnose/check_perf.cc
           commands/diagnose/collect_reports.cc
           commands/diagnose/defrag.cc commands/diagnose/doctor.cc commands/diagnose/endpoint.cc commands/diagnose/slow_requests.cc
@@ -34,12 +35,12 @@ cairn_library(cairnctl_parts
           commands/usage/du.cc commands/usage/quota.cc commands/usage/quota_forecast.cc commands/usage/top.cc
           contexts/context_file.cc contexts/select_cluster.cc
           launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc launcher/local_cluster.cc
-          launcher/small_file.cc
+          launcher/small_file.cc launcher/supervisor.cc launcher/supervisor_socket.cc launcher/throwaway.cc
           output/auth_text.cc output/go_json.cc output/go_text.cc output/json_line.cc output/kubernetes_value.cc
           output/perf_report.cc
           output/pretty_value.cc output/printer.cc output/printer_fields.cc output/printer_json.cc output/printer_protobuf.cc
           output/printer_simple.cc output/printer_table.cc output/rows.cc output/space_report.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_maintenance cairn_backup cairn_tls cairn_version cairn_diagnosis
-       cairn_json cairn_config cairn_jepsen_process cairn_archive cairn_compare cairn_preflight
+       cairn_json cairn_config cairn_jepsen_launcher cairn_proto_supervisor cairn_archive cairn_compare cairn_preflight
   PCH grpc)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts cairn_monotonic_waits PCH grpc)

@@ -126,13 +126,6 @@ class WaitingPorts {
   api::OfflinePeerServer peers_;
 };
 
-// Nothing would restart a node of `cairnctl cluster up`, and without that directory nothing could stop it.
-bool IsLocalClusterDeleted() {
-  const std::optional<std::string> directory = Getenv("CAIRN_CLUSTER_DIR");
-  std::error_code error;
-  return directory && (fs::is_empty(*directory, error) || error == std::errc::no_such_file_or_directory);
-}
-
 void ReportLoss(const Settings& settings) {
   LogError(fmt::format("waiting: {}", kWaitsForData),
            {{"advice",
@@ -191,7 +184,6 @@ void AwaitHarmlessRestart(const Settings& settings, raft::ClusterId cluster, Sto
   FileSizes previous;
   bool reported = false;
   for (std::uint64_t polls = 0; SettingsCanFound(settings); ++polls) {
-    if (IsLocalClusterDeleted()) return LogInfo("exiting, because the local cluster's directory is gone");
     // Files that change are being deleted, moved or copied, so a restart might not find them.
     FileSizes current = ListMemberFiles(settings);
     if (!current.empty() && current == previous) return LogInfo("exiting, so that a restart finds the data");

@@ -151,12 +151,16 @@ struct HistoryVerdict {
   std::string check = {};  // The guarantee, such as "linearizable".
   Validity validity = Validity::kValid;
   std::string reason = {};  // Human-readable summary. For a valid history, any notes and tolerated bugs.
+  std::int64_t judged = 0;  // The completed operations that it has seen. Set by CheckFile().
 
   // The witness: the smallest invalid subhistory found. Empty for a valid history.
   std::string explanation = {};  // May be empty.
   std::vector<Operation> operations = {};
   std::vector<std::size_t> blame = {};  // Indexes in `operations` of those that conflict.
 };
+
+// A sentence on what holds if the check of this name passes. Empty for another name than a checker's.
+std::string_view GuaranteeOf(std::string_view check);
 
 // The witness as in verdict.json (docs/formats/history.md); null if there is none.
 nlohmann::ordered_json WitnessToJson(const HistoryVerdict& verdict);

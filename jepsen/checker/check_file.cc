@@ -26,9 +26,19 @@ absl::Status NothingToJudge() {
   return absl::InvalidArgumentError("the history has no completed operation, so there is nothing to judge");
 }
 
+HistoryVerdict WithCount(HistoryVerdict verdict, std::int64_t completed) {
+  verdict.judged = completed;
+  if (completed == 0 && verdict.validity == Validity::kValid) {
+    verdict.validity = Validity::kUndecided;
+    verdict.reason = "no operation of its workload has completed";
+  }
+  return verdict;
+}
+
 absl::StatusOr<std::vector<HistoryVerdict>> CheckKeys(KeyHistory history, const CheckLimits& limits) {
-  if (std::ranges::none_of(history.operations, &KeyOperation::known)) return NothingToJudge();
-  return std::vector<HistoryVerdict>{CheckLinearizable(history, limits)};
+  const auto completed = std::ranges::count_if(history.operations, &KeyOperation::known);
+  if (completed == 0) return NothingToJudge();
+  return std::vector{WithCount(CheckLinearizable(history, limits), completed)};
 }
 
 // Holds the records of only one workload in memory at a time.
@@ -36,7 +46,7 @@ absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string&
   CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> workloads, ListWorkloads(path));
   std::vector<HistoryVerdict> verdicts;
   HeaderRevisions headers;
-  bool has_completed = false;
+  std::int64_t all_completed = 0;
   // That workload records the crashes, without which a lower revision proves nothing.
   const bool checks_headers = workloads.contains("serializable");
   for (const std::string& workload : workloads) {
@@ -44,13 +54,13 @@ absl::StatusOr<std::vector<HistoryVerdict>> CheckEachWorkload(const std::string&
     const Checker checker = CheckerOf(workload);
     if (checker == nullptr)
       return absl::InvalidArgumentError(fmt::format("there is no checker for the workload \"{}\"", workload));
-    verdicts.push_back(checker(history));
-    has_completed =
-        has_completed || std::ranges::contains(history.operations, CallOutcome::kOk, &Operation::outcome);
+    const auto completed = std::ranges::count(history.operations, CallOutcome::kOk, &Operation::outcome);
+    verdicts.push_back(WithCount(checker(history), completed));
+    all_completed += completed;
     if (checks_headers) CAIRN_RETURN_IF_ERROR(headers.Add(history));
   }
-  if (!has_completed) return NothingToJudge();
-  if (checks_headers) verdicts.push_back(headers.Check());
+  if (all_completed == 0) return NothingToJudge();
+  if (checks_headers) verdicts.push_back(WithCount(headers.Check(), all_completed));
   return verdicts;
 }
 

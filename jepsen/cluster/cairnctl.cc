@@ -7,7 +7,9 @@
 #include <sstream>
 #include <utility>
 
+#include "jepsen/cluster/clients.h"
 #include "jepsen/cluster/command.h"
+#include "jepsen/cluster/mutual_tls.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -21,13 +23,10 @@ Cairnctl::Cairnctl(const TortureCluster& cluster)
     : process_{.command = {cluster.options().cairnctl}, .log = cluster.options().logs + "/cairnctl.log"} {}
 
 Cairnctl::Cairnctl(TortureCluster& cluster, std::size_t node) : Cairnctl(cluster) {
-  process_.command.push_back("--endpoints=" + cluster.node(node).client_url());
-  if (!cluster.options().secure) return;
-  // Variables, so that they override the user's own.
-  const std::string certs = cluster.options().directory + "/certs";
-  process_.environment.push_back("CAIRNCTL_CACERT=" + certs + "/ca.crt");
-  process_.environment.push_back("CAIRNCTL_CERT=" + certs + "/root.crt");
-  process_.environment.push_back("CAIRNCTL_KEY=" + certs + "/root.key");
+  const ClusterOptions& options = cluster.options();
+  process_.environment = ClientVariables(
+      cluster.node(node).client_url(),
+      options.secure ? RootCertificateIn(options.directory + "/certs") : kv::client::TlsOptions());
 }
 
 ProcessOptions Cairnctl::With(const std::vector<std::string>& arguments) const {
@@ -99,12 +98,8 @@ absl::Status RestoreCluster(TortureCluster& cluster, const std::vector<std::stri
   for (std::size_t i = 0; i < cluster.servers(); ++i) {
     ServerNode& node = cluster.node(i);
     CAIRN_RETURN_IF_ERROR(node.Wipe());
-    std::vector<std::string> command = {"snapshot",
-                                        "restore",
-                                        "--data-dir=" + node.data(),
-                                        "--name=" + node.config().name,
-                                        "--initial-cluster=" + cluster.initial_cluster(),
-                                        "--initial-advertise-peer-urls=" + node.config().peer_url()};
+    std::vector<std::string> command = {"snapshot", "restore"};
+    command.append_range(node.config().RestoreFlags(cluster.initial_cluster()));
     command.insert(command.begin() + 2, arguments.begin(), arguments.end());
     CAIRN_RETURN_IF_ERROR(Cairnctl(cluster).Run(command).status());
   }

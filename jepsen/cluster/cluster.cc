@@ -4,13 +4,12 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
-#include <numeric>
 #include <optional>
 #include <random>
 #include <system_error>
 #include <utility>
 
+#include "jepsen/cluster/clients.h"
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
 #include "raft/base/files.h"
@@ -33,6 +32,20 @@ kv::client::CallOptions ShortCallOptions(milliseconds timeout) {
   return options;
 }
 
+absl::Status PrepareDisk(ServerNode& node, const ClusterOptions& options) {
+  const std::string& directory = node.config().directory;
+  if (options.small_disks_mib > 0) {
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<SmallDisk> disk,
+                           SmallDisk::Mount(directory, options.small_disks_mib));
+    node.set_disk(std::move(disk));
+  }
+  node.gate().Delay(options.sync_delay);
+  std::error_code error;
+  std::filesystem::create_directories(directory, error);
+  if (error) return absl::UnavailableError(fmt::format("cannot create {}: {}", directory, error.message()));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> WriteJoinSecret(const std::string& directory, const std::string& name) {
@@ -46,12 +59,6 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> TortureCluster::Create(const Clu
   std::unique_ptr<TortureCluster> cluster(new TortureCluster());
   cluster->options_ = options;
   const bool has_proxies = !options.bare && options.namespaces == nullptr;
-  if (options.namespaces != nullptr) {
-    cluster->links_ = &options.namespaces->links();
-  } else {
-    cluster->proxies_ = std::make_unique<Network>(options.nodes, options.seed);
-    cluster->links_ = cluster->proxies_.get();
-  }
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, FreePorts(4 * options.nodes));
   if (options.archive)
     CAIRN_RETURN_IF_ERROR(cluster->archive_.emplace(options.directory + "/archive").Create());
@@ -60,7 +67,7 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> TortureCluster::Create(const Clu
     common_flags.emplace_back("--self-managed");
     CAIRN_ASSIGN_OR_RETURN(common_flags.emplace_back(), WriteJoinSecret(options.directory, "join-secret"));
   }
-  std::string& members = cluster->initial_cluster_;
+  std::vector<Member> members;
   std::vector<kv::client::Endpoint> hidden_endpoints;
   for (std::size_t i = 0; i < options.nodes; ++i) {
     const std::string name = fmt::format("{}{}", options.name_prefix, i + 1);
@@ -73,12 +80,10 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> TortureCluster::Create(const Clu
                       .log = fmt::format("{}/{}.log", options.logs, name),
                       .gated = !options.bare || options.sync_delay > milliseconds(0),
                       .secure = options.secure};
-    if (has_proxies) CAIRN_RETURN_IF_ERROR(cluster->proxies_->Open(i, config.proxy_port, config.peer_port));
     if (options.namespaces != nullptr) {
       config.address = Namespaces::AddressOf(i);
       config.network = options.namespaces->descriptor(i);
     }
-    members += fmt::format("{}{}={}", i == 0 ? "" : ",", name, config.peer_url());
     MutualTls mutual_tls;
     if (options.secure) {
       CAIRN_ASSIGN_OR_RETURN(mutual_tls, PrepareMutualTls(options.directory + "/certs", config.address));
@@ -91,24 +96,16 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> TortureCluster::Create(const Clu
     cluster->endpoints_.push_back(std::move(endpoint));
     CAIRN_ASSIGN_OR_RETURN(hidden_endpoints.emplace_back(),
                            kv::client::ParseEndpoint(config.url(config.hidden_port), mutual_tls.client));
-    std::unique_ptr<SmallDisk> disk;
-    if (options.small_disks_mib > 0) {
-      CAIRN_ASSIGN_OR_RETURN(disk, SmallDisk::Mount(config.directory, options.small_disks_mib));
-    }
-    std::error_code error;
-    std::filesystem::create_directories(config.directory, error);
-    if (error)
-      return absl::UnavailableError(fmt::format("cannot create {}: {}", config.directory, error.message()));
-    cluster->nodes_.push_back(std::make_unique<ServerNode>(options.server, std::move(config),
-                                                           std::move(flags), options.environment));
-    cluster->nodes_.back()->set_disk(std::move(disk));
-    cluster->nodes_.back()->gate().Delay(options.sync_delay);
+    members.push_back({.config = std::move(config),
+                       .program = {.server = options.server, .flags = std::move(flags)},
+                       .environment = options.environment});
   }
-  for (const std::unique_ptr<ServerNode>& node : cluster->nodes_)
-    node->SetMembership({.initial_cluster = members});
+  Links* const links = options.namespaces != nullptr ? &options.namespaces->links() : nullptr;
+  CAIRN_RETURN_IF_ERROR(cluster->Open(members, NewClusterToken(), options.seed, links));
+  for (std::size_t i = 0; i < options.nodes; ++i)
+    CAIRN_RETURN_IF_ERROR(PrepareDisk(cluster->node(i), options));
   cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_);
   cluster->hidden_client_ = std::make_unique<kv::client::Client>(std::move(hidden_endpoints));
-  if (cluster->proxies_ != nullptr) cluster->proxies_->Start();
   return cluster;
 }
 
@@ -118,36 +115,6 @@ std::unique_ptr<TortureCluster> TortureCluster::Connect(std::vector<kv::client::
   cluster->endpoints_ = std::move(endpoints);
   cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_, options);
   return cluster;
-}
-
-absl::Status TortureCluster::StartAll() {
-  for (std::size_t i = 0; i < servers(); ++i) CAIRN_RETURN_IF_ERROR(Start(i));
-  return absl::OkStatus();
-}
-
-absl::Status TortureCluster::Start(std::size_t node) {
-  if (nodes_[node]->running()) return absl::OkStatus();  // Another fault has started it.
-  const absl::Status status = nodes_[node]->Start();
-  if (proxies_ != nullptr) proxies_->SetProcess(node, nodes_[node]->pid());
-  return status;
-}
-
-void TortureCluster::Kill(const std::vector<std::size_t>& nodes) {
-  for (const std::size_t node : nodes) nodes_[node]->Signal(SIGKILL);
-  for (const std::size_t node : nodes) nodes_[node]->Kill();
-}
-
-void TortureCluster::KillAll() {
-  std::vector<std::size_t> all(servers());
-  std::iota(all.begin(), all.end(), 0);
-  Kill(all);
-}
-
-absl::Status TortureCluster::Stop(std::size_t node, milliseconds timeout) {
-  if (!nodes_.at(node)->running()) return absl::OkStatus();
-  const ExitStatus end = nodes_[node]->Stop(timeout);
-  if (end.graceful()) return absl::OkStatus();
-  return absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.description()));
 }
 
 absl::Status TortureCluster::TryWrite(std::size_t node, const kv::client::CallOptions& options) {
@@ -189,33 +156,17 @@ absl::StatusOr<pb::StatusResponse> TortureCluster::StatusOf(std::size_t node) {
 }
 
 absl::StatusOr<std::size_t> TortureCluster::FindLeader(milliseconds timeout) {
-  const auto end = std::chrono::steady_clock::now() + timeout;
-  while (!interrupted && std::chrono::steady_clock::now() < end) {
-    std::map<std::uint64_t, std::size_t> votes;  // By reported leader ID.
-    std::map<std::uint64_t, std::size_t> node_of_member;
-    for (std::size_t i = 0; i < size(); ++i) {
-      const absl::StatusOr<pb::StatusResponse> status = StatusOf(i);
-      if (!status.ok()) continue;
-      node_of_member[status->header().member_id()] = i;
-      if (status->leader() != 0) ++votes[status->leader()];
-    }
-    for (const auto& [member, count] : votes) {
-      const auto node = node_of_member.find(member);
-      if (count > size() / 2 && node != node_of_member.end()) return node->second;
-    }
-    Pause(milliseconds(20));
-  }
-  return absl::DeadlineExceededError("no majority agrees on a leader");
+  return FindAgreedLeader(size(), [this](std::size_t member) { return StatusOf(member); }, timeout);
 }
 
 std::vector<ServerLog> TortureCluster::FollowLogs() const {
   std::vector<ServerLog> logs;
-  for (const std::unique_ptr<ServerNode>& node : nodes_) logs.emplace_back(node->config().log).NewLines();
+  for (const std::unique_ptr<ServerNode>& node : nodes()) logs.emplace_back(node->config().log).NewLines();
   return logs;
 }
 
 absl::Status TortureCluster::CheckAlive() {
-  for (const std::unique_ptr<ServerNode>& node : nodes_) {
+  for (const std::unique_ptr<ServerNode>& node : nodes()) {
     const std::optional<ExitStatus> end = node->PollExit();
     if (!end || node->may_exit()) continue;
     return absl::InternalError(fmt::format("{} {} unexpectedly: see {}", node->config().name,
@@ -231,7 +182,7 @@ absl::Status TortureCluster::RunFor(milliseconds time) {
     if (!Pause(kStep)) return absl::CancelledError("interrupted");
     CAIRN_RETURN_IF_ERROR(CheckAlive());
     // A longer sleep counts no more: an overloaded machine delays the servers too.
-    for (const std::unique_ptr<ServerNode>& node : nodes_) {
+    for (const std::unique_ptr<ServerNode>& node : nodes()) {
       if (node->unimpaired()) node->rollback_log().Worked(from, kStep);
     }
   }
@@ -265,7 +216,7 @@ absl::Status TortureCluster::Retry(absl::FunctionRef<absl::Status()> change) {
 
 absl::StatusOr<std::uint64_t> TortureCluster::MemberId(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse list, client_->cluster().MemberList());
-  const std::string url = nodes_[node]->config().peer_url();
+  const std::string url = nodes()[node]->config().peer_url();
   for (const pb::Member& member : list.members()) {
     if (std::ranges::contains(member.peerurls(), url)) return member.id();
   }
@@ -283,7 +234,7 @@ absl::Status TortureCluster::RemoveMember(std::size_t node) {
 }
 
 absl::StatusOr<std::uint64_t> TortureCluster::AddLearner(std::size_t node) {
-  ServerNode& joiner = *nodes_[node];
+  ServerNode& joiner = *nodes()[node];
   CAIRN_RETURN_IF_ERROR(joiner.Wipe());
   std::uint64_t id = 0;
   pb::MemberListResponse list;
@@ -301,7 +252,7 @@ absl::StatusOr<std::uint64_t> TortureCluster::AddLearner(std::size_t node) {
     return absl::OkStatus();
   }));
   std::vector<std::string> members;
-  for (const std::unique_ptr<ServerNode>& one : nodes_) {
+  for (const std::unique_ptr<ServerNode>& one : nodes()) {
     const std::string url = one->config().peer_url();
     const bool is_member = std::ranges::any_of(list.members(), [&](const pb::Member& member) {
       return std::ranges::contains(member.peerurls(), url);
@@ -321,7 +272,7 @@ absl::Status TortureCluster::AddMember(std::size_t node) {
 absl::Status TortureCluster::ReplaceMember(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t old_member, RetryForValue([&] { return MemberId(node); }));
   // The old member gives up its URL for one on which nothing listens.
-  const NodeConfig& config = nodes_[node]->config();
+  const NodeConfig& config = nodes()[node]->config();
   CAIRN_RETURN_IF_ERROR(Retry([&] {
     if (absl::IsNotFound(MemberId(node).status())) return absl::OkStatus();
     return client_->cluster().MemberUpdate(old_member, {config.url(config.hidden_port)}).status();

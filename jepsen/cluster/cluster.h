@@ -15,8 +15,7 @@
 #include "jepsen/cluster/clock_faults.h"
 #include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/namespaces.h"
-#include "jepsen/cluster/network.h"
-#include "jepsen/cluster/node.h"
+#include "jepsen/cluster/node_group.h"
 #include "jepsen/cluster/server_log.h"
 #include "kv/client/client.h"
 
@@ -50,37 +49,24 @@ absl::StatusOr<std::string> WriteJoinSecret(const std::string& directory, const 
 
 // A local cluster, its network, and a client for all members. Only the main thread may start, stop or change
 // members; any thread may use the client and the network.
-class TortureCluster {
+class TortureCluster : public NodeGroup {
  public:
   // Does not start the servers.
   static absl::StatusOr<std::unique_ptr<TortureCluster>> Create(const ClusterOptions& options);
-  // Wraps an external cluster, whose processes and network cannot be controlled.
+  // Wraps an external cluster, which has no servers() and no network().
   static std::unique_ptr<TortureCluster> Connect(std::vector<kv::client::Endpoint> endpoints,
                                                  const kv::client::ChannelOptions& options = {});
 
   std::size_t size() const { return endpoints_.size(); }
-  std::size_t servers() const { return nodes_.size(); }            // 0 for an external cluster.
-  ServerNode& node(std::size_t node) { return *nodes_.at(node); }  // REQUIRES: not external.
-  Links& network() { return *links_; }                             // REQUIRES: not external.
   const std::vector<kv::client::Endpoint>& endpoints() const { return endpoints_; }
   kv::client::Client& client() { return *client_; }
-  // A client whose endpoint number `node` reaches that member even while it is hidden.
-  kv::client::Client& client_for(std::size_t node) {
-    return node < servers() && nodes_[node]->hidden() ? *hidden_client_ : *client_;
+  // A client whose endpoint number `member` reaches that member even while it is hidden.
+  kv::client::Client& client_for(std::size_t member) {
+    return member < servers() && node(member).hidden() ? *hidden_client_ : *client_;
   }
   const ClusterOptions& options() const { return options_; }
-  // The value of --initial-cluster at the first start.
-  const std::string& initial_cluster() const { return initial_cluster_; }
   ClockGain& clock_gain() { return clock_gain_; }
   const ArchiveDestination& archive() const { return archive_.value(); }
-
-  absl::Status StartAll();
-  absl::Status Start(std::size_t node);
-  // Sends SIGKILL to the members at the same time, and waits for their exits.
-  void Kill(const std::vector<std::size_t>& nodes);
-  void KillAll();
-  // Sends SIGTERM if the member runs. Fails unless it then exits gracefully.
-  absl::Status Stop(std::size_t node, std::chrono::milliseconds timeout);
 
   // Waits until `node` serves a linearizable read. Fails if any server exits unexpectedly.
   absl::Status WaitServing(std::size_t node, std::chrono::milliseconds timeout);
@@ -131,41 +117,11 @@ class TortureCluster {
   TortureCluster() = default;
 
   ClusterOptions options_;
-  std::string initial_cluster_;
   ClockGain clock_gain_;
   std::optional<ArchiveDestination> archive_;
-  std::unique_ptr<Network> proxies_;  // Null with namespaces, or if external.
-  Links* links_ = nullptr;
-  std::vector<std::unique_ptr<ServerNode>> nodes_;
   std::vector<kv::client::Endpoint> endpoints_;
   std::unique_ptr<kv::client::Client> client_;
   std::unique_ptr<kv::client::Client> hidden_client_;  // Null if external.
 };
-
-// Helpers that partition a cluster until its network is healed. Main thread only. Cut() is one-way.
-inline void Cut(TortureCluster& cluster, std::size_t from, std::size_t to) {
-  cluster.network().SetLink(from, to, {.cut = true});
-}
-
-inline void CutBothWays(TortureCluster& cluster, std::size_t a, std::size_t b) {
-  Cut(cluster, a, b);
-  Cut(cluster, b, a);
-}
-
-// Both ways, between `node` and all others.
-inline void SetLinksOf(TortureCluster& cluster, std::size_t node, const LinkRules& rules) {
-  for (std::size_t other = 0; other < cluster.size(); ++other) {
-    if (other == node) continue;
-    cluster.network().SetLink(node, other, rules);
-    cluster.network().SetLink(other, node, rules);
-  }
-}
-
-inline void Isolate(TortureCluster& cluster, std::size_t node) { SetLinksOf(cluster, node, {.cut = true}); }
-
-// Isolates `node` so that its messages arrive late, instead of being lost.
-inline void StallLinksOf(TortureCluster& cluster, std::size_t node) {
-  SetLinksOf(cluster, node, {.stalled = true});
-}
 
 }  // namespace cairn::jepsen

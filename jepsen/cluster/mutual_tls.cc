@@ -7,11 +7,15 @@
 
 namespace cairn::jepsen {
 
+kv::client::TlsOptions RootCertificateIn(const std::string& directory) {
+  return {.ca_file = directory + "/ca.crt",
+          .cert_file = directory + "/root.crt",
+          .key_file = directory + "/root.key"};
+}
+
 absl::StatusOr<MutualTls> PrepareMutualTls(const std::string& directory, const std::string& host) {
   CAIRN_RETURN_IF_ERROR(kv::tls::WriteClusterCertificates(directory, {host}, /*days=*/365).status());
-  const kv::client::TlsOptions client{.ca_file = directory + "/ca.crt",
-                                      .cert_file = directory + "/root.crt",
-                                      .key_file = directory + "/root.key"};
+  const kv::client::TlsOptions client = RootCertificateIn(directory);
   MutualTls result;
   CAIRN_ASSIGN_OR_RETURN(result.client, kv::client::LoadTls(client));
   for (const char* prefix : {"--", "--peer-"}) {

@@ -15,6 +15,9 @@ struct MutualTls {
   kv::client::TlsCredentials client;
 };
 
+// The files of the user root among the certificates in `directory`.
+kv::client::TlsOptions RootCertificateIn(const std::string& directory);
+
 // Issues the certificates that `directory` lacks. Members that share the directory share the CA.
 absl::StatusOr<MutualTls> PrepareMutualTls(const std::string& directory, const std::string& host);
 

@@ -20,6 +20,7 @@
 #include <string>
 #include <system_error>
 
+#include "jepsen/cluster/ports.h"
 #include "raft/base/assert.h"
 #include "raft/base/unique_fd.h"
 #include "raft/thread/thread.h"
@@ -169,14 +170,6 @@ using Clock = std::chrono::steady_clock;
 
 // Finding a dialer takes time, and a burst of them must not stop the open connections.
 constexpr int kMaxAcceptsPerRound = 8;
-
-sockaddr_in Loopback(std::uint16_t port) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return address;
-}
 
 UniqueFd MakeSocket() {
   const int made = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

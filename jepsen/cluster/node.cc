@@ -17,6 +17,18 @@ std::string NodeConfig::url(std::uint16_t port) const {
 
 std::string NodeConfig::peer_url() const { return url(proxy_port); }
 
+std::vector<std::string> NodeConfig::RestoreFlags(const std::string& initial_cluster) const {
+  return {"--data-dir=" + data_directory(), "--name=" + name, "--initial-cluster=" + initial_cluster,
+          "--initial-advertise-peer-urls=" + peer_url()};
+}
+
+std::string InitialCluster(const std::vector<NodeConfig>& members) {
+  std::string list;
+  for (const NodeConfig& member : members)
+    list += fmt::format("{}{}={}", list.empty() ? "" : ",", member.name, member.peer_url());
+  return list;
+}
+
 ServerNode::ServerNode(std::string server, NodeConfig config, std::vector<std::string> flags,
                        std::vector<std::string> environment)
     : program_{.server = std::move(server), .flags = std::move(flags)},
@@ -49,7 +61,7 @@ absl::Status ServerNode::Start() {
       .gate = config_.gated ? &gate_ : nullptr,
       .network = config_.network};
   // The test clock is slower to read, so measurements run without it.
-  if (config_.gated) options.environment.push_back(clock_.variable());
+  if (config_.gated && config_.test_clock) options.environment.push_back(clock_.variable());
   options.command.insert(options.command.end(), program_.flags.begin(), program_.flags.end());
   process_ = std::make_unique<Process>(std::move(options));
   return process_->Start();

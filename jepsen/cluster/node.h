@@ -26,16 +26,24 @@ struct NodeConfig {
   std::uint16_t hidden_port = 0;  // Replaces client_port while the member is hidden.
   std::uint16_t peer_port = 0;    // The port that the server listens on.
   std::uint16_t proxy_port = 0;   // The advertised peer port (network.h); peer_port without a proxy.
-  std::string directory;          // Parent of the data directory, `data`.
+  std::string directory;          // For its files. Holds the data directory, unless `data` names another.
   std::string log;
+  std::string data = {};
   std::string address = "127.0.0.1";
   std::optional<int> network = {};  // Descriptor of its network namespace, if it has one.
-  bool gated = true;                // Enables the sync gate and the test clock.
+  bool gated = true;                // Enables the sync gate.
+  bool test_clock = true;           // With `gated`, enables the test clock.
   bool secure = false;              // Whether its ports use TLS.
 
   std::string url(std::uint16_t port) const;
   std::string peer_url() const;
+  [[nodiscard]] std::string data_directory() const { return data.empty() ? directory + "/data" : data; }
+  // The flags with which `snapshot restore` creates the data directory.
+  [[nodiscard]] std::vector<std::string> RestoreFlags(const std::string& initial_cluster) const;
 };
+
+// The value of --initial-cluster for these members.
+std::string InitialCluster(const std::vector<NodeConfig>& members);
 
 // One member of a local cluster: its process, sync gate, clock and disk. Main thread only, unless noted.
 class ServerNode {
@@ -45,13 +53,15 @@ class ServerNode {
              std::vector<std::string> environment);
 
   const NodeConfig& config() const { return config_; }
-  std::string data() const { return config_.directory + "/data"; }
+  std::string data() const { return config_.data_directory(); }
 
   struct Program {
     std::string server;
     std::vector<std::string> flags;
   };
-  Program& program() { return program_; }  // A change takes effect at the next Start().
+  // Changes take effect at the next Start().
+  Program& program() { return program_; }
+  void set_environment(std::vector<std::string> variables) { environment_ = std::move(variables); }
 
   // The values of --initial-cluster and --initial-cluster-state (`joins` means "existing").
   struct Membership {
@@ -110,7 +120,7 @@ class ServerNode {
 
   Program program_;
   const NodeConfig config_;
-  const std::vector<std::string> environment_;
+  std::vector<std::string> environment_;
   ClockFile clock_;
   Membership membership_;
   int may_exit_ = 0;

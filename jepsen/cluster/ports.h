@@ -2,9 +2,9 @@
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
+#include <netinet/in.h>
 
 #include <cstdint>
-#include <string_view>
 #include <vector>
 
 #include "raft/base/unique_fd.h"
@@ -17,12 +17,17 @@ absl::StatusOr<UniqueFd> BindPort(std::uint16_t port);
 // Fails if a server could not listen on this loopback port.
 absl::Status CheckPort(std::uint16_t port);
 
-// Takes a lock of this name among the processes of the network namespace, and holds it until this process
-// exits. Returns false if another has it.
-[[nodiscard]] bool TryLockName(std::string_view name);
+// Connects to this loopback port. Unlike CheckPort(), that cannot keep a starting server from binding it.
+[[nodiscard]] bool AcceptsConnections(std::uint16_t port);
+
+sockaddr_in Loopback(std::uint16_t port);
+
+// Reserves a port among the clusters of this network namespace, until this process exits. Returns false if
+// another has it. A port is unbound while its server is down, so binding it does not tell.
+[[nodiscard]] bool TryReservePort(std::uint16_t port);
 
 // Finds unused ports below the ephemeral range, so that no outgoing connection takes one while its server is
-// down. No other call, in any process, returns them again until this process exits.
+// down. Reserves them.
 absl::StatusOr<std::vector<std::uint16_t>> FreePorts(std::size_t count);
 
 }  // namespace cairn::jepsen

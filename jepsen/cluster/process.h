@@ -12,19 +12,23 @@ namespace cairn::jepsen {
 
 class SyncGate;
 
-// The last two modes search PATH, read /dev/null, and unblock SIGINT and SIGTERM in the child.
+// A program without a slash is looked up on PATH.
 enum class ProcessMode {
   kSupervised,  // Ignores SIGINT. Killed by ~Process(), or when the thread that started it exits.
-  kForeground,  // Shares the parent's process group and output; `log` is unused.
-  kDetached,    // Runs in a new session, so it outlives the parent and its terminal.
+  // Shares the parent's process group and output, reads /dev/null, and has SIGINT and SIGTERM unblocked.
+  // `log` is unused.
+  kForeground,
 };
 
 struct ProcessOptions {
   std::vector<std::string> command = {};      // The program and its arguments.
   std::string log = {};                       // Output is appended to this file.
-  std::vector<std::string> environment = {};  // NAME=value; overrides inherited variables.
+  std::vector<std::string> environment = {};  // NAME=value overrides an inherited one; NAME removes it.
   SyncGate* gate = nullptr;                   // kSupervised only: intercepts fsync. Outlives the process.
   std::optional<int> network = {};            // kSupervised only: the network namespace to enter.
+  // kSupervised only: replaces `log`. The child leads a session on this terminal, reads /dev/null, and does
+  // not ignore SIGINT.
+  std::optional<int> terminal = {};
   ProcessMode mode = ProcessMode::kSupervised;
 };
 
@@ -46,7 +50,7 @@ class Process {
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 
-  // If exec fails, a supervised child exits with 126; other modes fail here. REQUIRES: !running().
+  // Returns once the program has been executed. NotFound if it does not exist. REQUIRES: !running().
   absl::Status Start();
   // REQUIRES: running().
   void Signal(int signal);
@@ -65,7 +69,8 @@ class Process {
 
  private:
   absl::Status Fork(char* const* arguments, char* const* environment, int output);
-  absl::Status Spawn(char* const* arguments, char* const* environment, int output);
+  absl::Status Spawn(char* const* arguments, char* const* environment);
+  [[nodiscard]] absl::Status SpawnError() const;
   std::optional<ExitStatus> Reap(int flags);
 
   const ProcessOptions options_;

@@ -27,10 +27,10 @@ class Aimed final : public Nemesis {
 
   absl::StatusOr<FaultRecord> Begin(TortureCluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(kEventTimeout);
-    if (!leader.ok()) return FaultAt({}, "there was no leader");
+    if (!leader.ok()) return Missed({}, "there was no leader");
     node_ = event_ == Event::kFlush ? rng.Below(cluster.size()) : PickOther(cluster, *leader, rng);
     CAIRN_ASSIGN_OR_RETURN(const bool seen, Provoke(cluster, *leader, rng));
-    absl::StatusOr<FaultRecord> record = seen ? Hit(cluster, rng) : FaultAt({node_}, "was not hit");
+    absl::StatusOr<FaultRecord> record = seen ? Hit(cluster, rng) : Missed({node_}, "was not hit");
     cluster.node(node_).gate().Release();
     outcome_ = fmt::format("{} {}", name_, seen ? "hit" : "missed");
     return record;

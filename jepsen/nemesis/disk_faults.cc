@@ -192,7 +192,7 @@ absl::Status CheckNoElection(TortureCluster& cluster, std::size_t leader, std::s
 
 absl::StatusOr<FaultRecord> InjectStalledMajority(TortureCluster& cluster, Rng& rng) {
   const auto leader = cluster.FindLeader(kAttempt);
-  if (!leader.ok()) return FaultAt({}, "there was no leader");
+  if (!leader.ok()) return Missed({}, "there was no leader");
   const std::size_t spared = PickOther(cluster, *leader, rng);
   std::vector<std::size_t> nodes = {*leader};
   for (std::size_t node = 0; 2 * nodes.size() < cluster.size(); ++node) {

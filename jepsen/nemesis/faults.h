@@ -8,6 +8,8 @@ namespace cairn::jepsen {
 // All nemeses, each as a FaultFunction or a NemesisFactory. registry.cc has their names and descriptions.
 absl::StatusOr<FaultRecord> InjectKill(TortureCluster& cluster, Rng& rng);
 absl::StatusOr<FaultRecord> InjectPause(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectLeaderKill(TortureCluster& cluster, Rng& rng);
+absl::StatusOr<FaultRecord> InjectLeaderPause(TortureCluster& cluster, Rng& rng);
 absl::StatusOr<FaultRecord> InjectRestart(TortureCluster& cluster, Rng& rng);
 absl::StatusOr<FaultRecord> InjectUpgrade(TortureCluster& cluster, Rng& rng);
 
@@ -57,30 +59,6 @@ absl::StatusOr<FaultRecord> InjectOldMajority(TortureCluster& cluster, Rng& rng)
 
 absl::StatusOr<FaultRecord> InjectArchiveOutage(TortureCluster& cluster, Rng& rng);
 absl::StatusOr<FaultRecord> InjectArchiveFlapping(TortureCluster& cluster, Rng& rng);
-
-std::unique_ptr<Nemesis> MakeManagedWipe();
-std::unique_ptr<Nemesis> MakeManagedIdentity();
-std::unique_ptr<Nemesis> MakeManagedOldCopy();
-std::unique_ptr<Nemesis> MakeManagedResize();
-std::unique_ptr<Nemesis> MakeManagedShrink();
-std::unique_ptr<Nemesis> MakeManagedReturn();
-std::unique_ptr<Nemesis> MakeManagedQuorum();
-absl::StatusOr<FaultRecord> InjectManagedDuplicate(TortureCluster& cluster, Rng& rng);
-absl::StatusOr<FaultRecord> InjectManagedSecret(TortureCluster& cluster, Rng& rng);
-
-std::unique_ptr<Nemesis> MakeOperatorLateMount();
-std::unique_ptr<Nemesis> MakeOperatorMountRace();
-std::unique_ptr<Nemesis> MakeOperatorOvermount();
-std::unique_ptr<Nemesis> MakeOperatorCopy();
-std::unique_ptr<Nemesis> MakeOperatorUnreachable();
-std::unique_ptr<Nemesis> MakeOperatorMove();
-std::unique_ptr<Nemesis> MakeOperatorRetire();
-std::unique_ptr<Nemesis> MakeOperatorRestore();
-std::unique_ptr<Nemesis> MakeOperatorSetting();
-std::unique_ptr<Nemesis> MakeOperatorCrashLoop();
-std::unique_ptr<Nemesis> MakeOperatorRemove();
-std::unique_ptr<Nemesis> MakeOperatorReplace();
-std::unique_ptr<Nemesis> MakeOperatorForce();
 
 absl::StatusOr<FaultRecord> InjectStarvedMember(TortureCluster& cluster, Rng& rng);
 absl::StatusOr<FaultRecord> InjectStarvedCluster(TortureCluster& cluster, Rng& rng);

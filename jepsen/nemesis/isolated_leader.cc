@@ -24,7 +24,7 @@ constexpr milliseconds kElection{1000};
 
 absl::StatusOr<FaultRecord> InjectDeposedLeader(TortureCluster& cluster, Rng& rng) {
   const auto old = cluster.FindLeader(kElection);
-  if (!old.ok()) return FaultAt({}, "there was no leader", ThenHealLinks(cluster));
+  if (!old.ok()) return Missed({}, "there was no leader", ThenHealLinks(cluster));
   const bool delivers = rng.Chance(1, 2);
   StallLinksOf(cluster, *old);
   Prober(cluster, Prober::Only{*old}).FirstAcknowledgement(milliseconds(400)).IgnoreError();
@@ -105,7 +105,7 @@ absl::Status IsolateAndReadAtOthers(TortureCluster& cluster, std::size_t old) {
 
 absl::StatusOr<FaultRecord> InjectStaleLeader(TortureCluster& cluster, Rng& rng) {
   const auto old = cluster.FindLeader(milliseconds(1000));
-  if (!old.ok()) return FaultAt({}, "there was no leader");
+  if (!old.ok()) return Missed({}, "there was no leader");
   SetLinksOf(cluster, *old, {.delay = kInFlight});
   Pause(milliseconds(rng.Between(300, 600)));
   cluster.clock_gain().Begin(kSlowRate, std::chrono::steady_clock::now());

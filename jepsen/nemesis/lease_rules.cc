@@ -18,7 +18,7 @@ constexpr seconds kRenewedAfter{7};
 // From the renewal. The slack allows a TTL, and the rest is for the restart, the elections and a busy
 // machine.
 constexpr seconds kLatestEnd{30};
-constexpr char kHolderKey[] = "unlogged-holder";
+constexpr char kHolderKey[] = "cairn-torture/unlogged-holder";
 
 absl::Status OpenGatesAndStartAll(TortureCluster& cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).gate().Open();

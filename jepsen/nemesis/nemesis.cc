@@ -33,9 +33,13 @@ class FunctionNemesis final : public Nemesis {
 
 }  // namespace
 
+std::unique_ptr<Nemesis> MakeNemesis(FaultFunction inject) {
+  return std::make_unique<FunctionNemesis>(inject);
+}
+
 std::unique_ptr<Nemesis> MakeNemesis(const NemesisKind& kind) {
   if (const NemesisFactory* const make = std::get_if<NemesisFactory>(&kind.fault)) return (*make)();
-  return std::make_unique<FunctionNemesis>(std::get<FaultFunction>(kind.fault));
+  return MakeNemesis(std::get<FaultFunction>(kind.fault));
 }
 
 std::size_t PickVictim(TortureCluster& cluster, Rng& rng) {
@@ -76,6 +80,12 @@ FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view acti
   return record;
 }
 
+FaultRecord Missed(const std::vector<std::size_t>& nodes, std::string_view why, Healer heal) {
+  FaultRecord record = FaultAt(nodes, why, std::move(heal));
+  record.missed = true;
+  return record;
+}
+
 Healer ThenStart(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
   return [&cluster, nodes]() -> absl::Status {
     for (const std::size_t node : nodes) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
@@ -101,7 +111,7 @@ std::string WriteBurst(TortureCluster& cluster, std::size_t bytes, Rng& rng) {
   static constexpr std::chrono::milliseconds kBurstTimeout{8000};
   std::vector<std::future<bool>> puts(std::size_t{1} << rng.Below(5));
   kv::client::pb::PutRequest request;
-  request.set_key("burst");
+  request.set_key("cairn-torture/burst");
   request.set_value(std::string(bytes / puts.size(), 'b'));
   for (std::future<bool>& put : puts) {
     put = std::async(std::launch::async,

@@ -5,7 +5,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +34,7 @@ struct FaultRecord {
   std::string outcome = {};                   // See Nemesis::outcome().
   std::vector<SavedSnapshot> snapshots = {};  // Taken during the fault; the run restores and checks them.
   Healer heal = {};                           // A FaultFunction's End(); may be empty.
+  bool missed = false;                        // The cluster offered no occasion, so nothing was injected.
 };
 
 // Injects one fault: Begin() and End() are each called once, on the main thread. An error means that the
@@ -101,10 +104,15 @@ struct NemesisKind {
   Layer layer;
   std::vector<Prerequisite> needs;
   std::variant<FaultFunction, NemesisFactory> fault;
-  // If false, `all` includes it only with --self-managed, so that other runs keep the schedule of their seed.
-  bool in_all = true;
+  bool in_all = true;  // If false, `all` includes it only with --self-managed.
+  // If set, a longer run opens with this form of the fault, which hits the leader.
+  FaultFunction at_leader = nullptr;
+  std::string_view group = {};  // Its heading in --help.
 };
-const std::vector<NemesisKind>& NemesisKinds();
+const std::deque<NemesisKind>& NemesisKinds();
+// For a program that brings faults of its own. REQUIRES: no other thread runs yet.
+void AddNemesisGroup(std::string_view group, std::initializer_list<NemesisKind> kinds);
+std::unique_ptr<Nemesis> MakeNemesis(FaultFunction inject);
 std::unique_ptr<Nemesis> MakeNemesis(const NemesisKind& kind);
 
 // Picks the running members that a fault targets: usually one, biased towards the leader; sometimes several
@@ -122,6 +130,9 @@ std::string NamesOf(const std::vector<std::size_t>& nodes);
 
 // Describes a fault such as "n1, n3 killed".
 FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action, Healer heal = {});
+
+// The same for a fault that could not be injected.
+FaultRecord Missed(const std::vector<std::size_t>& nodes, std::string_view why, Healer heal = {});
 
 // Healers that start the members, let their syncs pass, or restore all links.
 Healer ThenStart(TortureCluster& cluster, const std::vector<std::size_t>& nodes);

@@ -9,21 +9,47 @@
 
 namespace cairn::jepsen {
 
+namespace {
+
+constexpr std::chrono::milliseconds kLeaderSearchTimeout{30'000};
+
+FaultRecord KillMembers(TortureCluster& cluster, const std::vector<std::size_t>& nodes,
+                        std::string_view action) {
+  if (nodes.empty()) return Missed({}, "no node to kill");
+  cluster.Kill(nodes);
+  return FaultAt(nodes, action, ThenStart(cluster, nodes));
+}
+
+FaultRecord PauseMembers(TortureCluster& cluster, const std::vector<std::size_t>& nodes,
+                         std::string_view action) {
+  if (nodes.empty()) return Missed({}, "no node to pause");
+  for (const std::size_t node : nodes) cluster.node(node).Signal(SIGSTOP);
+  return FaultAt(nodes, action, [&cluster, nodes] {
+    for (const std::size_t node : nodes) cluster.node(node).Signal(SIGCONT);
+    return absl::OkStatus();
+  });
+}
+
+}  // namespace
+
 // Crashes members with SIGKILL.
 absl::StatusOr<FaultRecord> InjectKill(TortureCluster& cluster, Rng& rng) {
-  const std::vector<std::size_t> nodes = PickVictims(cluster, rng);
-  cluster.Kill(nodes);
-  return FaultAt(nodes, "killed", ThenStart(cluster, nodes));
+  return KillMembers(cluster, PickVictims(cluster, rng), "killed");
+}
+
+absl::StatusOr<FaultRecord> InjectLeaderKill(TortureCluster& cluster, Rng& /*rng*/) {
+  CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kLeaderSearchTimeout));
+  return KillMembers(cluster, {leader}, "killed, the leader");
 }
 
 // Pauses members with SIGSTOP, and resumes them with SIGCONT.
 absl::StatusOr<FaultRecord> InjectPause(TortureCluster& cluster, Rng& rng) {
-  const std::vector<std::size_t> nodes = PickVictims(cluster, rng);
-  for (const std::size_t node : nodes) cluster.node(node).Signal(SIGSTOP);
-  return FaultAt(nodes, "paused", [&cluster, nodes] {
-    for (const std::size_t node : nodes) cluster.node(node).Signal(SIGCONT);
-    return absl::OkStatus();
-  });
+  return PauseMembers(cluster, PickVictims(cluster, rng), "paused");
+}
+
+absl::StatusOr<FaultRecord> InjectLeaderPause(TortureCluster& cluster, Rng& /*rng*/) {
+  CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kLeaderSearchTimeout));
+  return PauseMembers(cluster, {leader}, "paused, the leader");
 }
 
 namespace {
@@ -72,7 +98,7 @@ absl::StatusOr<std::string> ReplaceAll(TortureCluster& cluster, const std::strin
 absl::StatusOr<FaultRecord> InjectRestart(TortureCluster& cluster, Rng& rng) {
   const std::size_t victim = PickVictim(cluster, rng);
   ServerNode& node = cluster.node(victim);
-  if (!node.running()) return FaultAt({}, "no node to stop", ThenStart(cluster, {victim}));
+  if (!node.running()) return Missed({}, "no node to stop", ThenStart(cluster, {victim}));
   CAIRN_RETURN_IF_ERROR(StopGracefully(node));
   return FaultAt({victim}, "stopped gracefully", ThenStart(cluster, {victim}));
 }

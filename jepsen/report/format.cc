@@ -57,4 +57,8 @@ std::string FormatTimestamp(Nanoseconds time) {
   return fmt::format("{:.4f} s", static_cast<double>(time) / 1e9);
 }
 
+std::string Plural(std::int64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", FormatCount(count), noun, count == 1 ? "" : "s");
+}
+
 }  // namespace cairn::jepsen::report

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "jepsen/history/operation.h"
 
@@ -17,5 +18,8 @@ std::string FormatTimestamp(Nanoseconds time);                    // 31.0079 s, 
 
 // Truncates `text` at a UTF-8 character boundary to `limit` bytes, including a trailing "...".
 std::string Truncate(std::string text, std::size_t limit);
+
+// "1 fault", "1,200 faults".
+std::string Plural(std::int64_t count, std::string_view noun);
 
 }  // namespace cairn::jepsen::report

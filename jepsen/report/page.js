@@ -51,11 +51,25 @@ function showWitnesses() {
 }
 
 function showChecks() {
-  find("#checks ul").append(...run.checks.map(({name, verdict, reason}) => make("li", {},
+  find("#checks ul").append(...run.checks.map(({name, verdict, promise, judged, reason}) => make("li", {},
     make("span", {class: `verdict ${verdict}`}, `${SIGNS[verdict]} ${verdict}`),
-    make("span", {}, name), make("span", {class: "reason"}, reason))));
+    make("span", {}, name),
+    make("span", {class: "reason"}, judged ? `${promise} (${judged}) ` : promise, verdict === "pass" ? reason : make("b", {}, reason)))));
   find("#checks").hidden = run.checks.length === 0;
-  find("#checks").classList.toggle("names-only", run.checks.every(({reason}) => !reason));
+}
+
+function showOutput() {
+  if (!run.output) return;
+  const {lines, left_out: leftOut} = run.output;
+  const from = leftOut ? lines[0].time : 0;
+  const events = run.faults.filter(({end}) => end >= from).flatMap((fault) => [
+    {time: fault.start, text: nameOfFault(fault), isFault: true}, {time: fault.end, text: `${fault.fault} ends`, isFault: true}]);
+  const list = find("#output ol");
+  if (leftOut) list.append(make("li", {}, `The ${count(leftOut)} earlier lines are in output.jsonl.`));
+  list.append(...[...lines, ...events].sort((a, b) => a.time - b.time).map(({time, text, isFault}) =>
+    make("li", {class: isFault ? "of-fault" : null}, make("span", {class: "when"}, clock(time, 1e4)), make("span", {}, text))));
+  find("#output").hidden = false;
+  list.scrollTop = list.scrollHeight;
 }
 
 // A dot for each value on a logarithmic axis, so that hundreds can be seen at once; null, "never", is a cross at the end.
@@ -115,6 +129,7 @@ function showRun() {
 find("main").hidden = false;
 showVerdict();
 showWitnesses();
+showOutput();
 showChecks();
 showRecovery();
 showOperations();
@@ -124,5 +139,7 @@ find("#time").hidden = run.levels.length === 0;
 if (run.levels.length) {
   const marks = run.checks.filter(({witness}) => witness).map(({name, witness: {operations, blame}}) =>
     ({name, time: operations[blame[0] ?? 0].start}));
-  new TimeChart(find("#time .chart"), find("#time h2"), {levels: run.levels, faults: run.faults, marks, last: run.last});
+  if (run.checks.some(({name, verdict}) => name === COMMAND_LANE && verdict === "fail")) marks.push({name: COMMAND_LANE, time: run.output.ended});
+  new TimeChart(find("#time .chart"), find("#time h2"),
+    {levels: run.levels, faults: run.faults, marks, last: run.last, leaders: run.leaders, output: run.output?.lines});
 }

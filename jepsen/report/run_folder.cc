@@ -107,6 +107,8 @@ namespace {
 constexpr std::size_t kMaxWitnessOperations = 300;  // Longer timelines are unreadable.
 
 constexpr std::size_t kMaxReasonBytes = 500;
+constexpr std::size_t kMaxLeaderships = 5000;
+constexpr std::size_t kMaxOutputLines = 2000;
 
 absl::StatusOr<CheckVerdict> ParseCheckVerdict(const Json& json) {
   const std::string verdict = TextOf(json, "verdict");
@@ -120,6 +122,8 @@ absl::StatusOr<Check> ParseCheck(const Json& json) {
   if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   Check check;
   check.name = TextOf(json, "name");
+  check.promise = TextOf(json, "promise");
+  check.judged = TextOf(json, "judged");
   check.reason = Truncate(TextOf(json, "reason"), kMaxReasonBytes);
   CAIRN_ASSIGN_OR_RETURN(check.verdict, ParseCheckVerdict(json));
   if (const auto witness = json.find("witness"); witness != json.end() && witness->is_object()) {
@@ -143,6 +147,10 @@ absl::StatusOr<VerdictFile> ParseVerdictFile(const Json& json) {
   for (const Json& nemesis : ArrayOf(json, "nemeses")) {
     if (nemesis.is_string()) verdict_file.nemeses.push_back(nemesis.get<std::string>());
   }
+  for (const Json& note : ArrayOf(json, "left_out")) {
+    if (note.is_string()) verdict_file.left_out.push_back(note.get<std::string>());
+  }
+  verdict_file.command_ended = IntegerOf(json, "command_ended");
   for (const Json& entry : ArrayOf(json, "checks")) {
     absl::StatusOr<Check> check = ParseCheck(entry);
     if (!check.ok()) return Annotate(check.status(), fmt::format("check {}", verdict_file.checks.size() + 1));
@@ -159,6 +167,7 @@ absl::StatusOr<Fault> ParseFault(std::string_view line) {
   fault.node = IntegerOf(json, "node");
   fault.detail = TextOf(json, "detail");
   fault.end = IntegerOf(json, "end");
+  fault.missed = json.contains("missed");
   const std::optional<Nanoseconds> start = IntegerOf(json, "start");
   if (fault.name.empty() || !start.has_value()) {
     return absl::InvalidArgumentError("\"fault\" or \"start\" is missing");
@@ -199,6 +208,34 @@ absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folde
   std::stable_sort(faults.begin(), faults.end(),
                    [](const Fault& a, const Fault& b) { return a.start < b.start; });
   return faults;
+}
+
+std::vector<Leadership> ReadLeaders(const std::filesystem::path& folder) {
+  std::vector<Leadership> leaders;
+  absl::StatusOr<FileLineReader> lines = FileLineReader::Open((folder / "leaders.jsonl").string());
+  while (lines.ok() && leaders.size() < kMaxLeaderships && lines->Next()) {
+    const Json json = ParseJson(lines->line());
+    const Leadership one{.node = IntegerOf(json, "node").value_or(0),
+                         .term = IntegerOf(json, "term").value_or(0),
+                         .start = IntegerOf(json, "start").value_or(0),
+                         .end = IntegerOf(json, "end").value_or(-1)};
+    if (one.start <= one.end) leaders.push_back(one);
+  }
+  return leaders;
+}
+
+CommandOutput ReadOutput(const std::filesystem::path& folder) {
+  CommandOutput output;
+  absl::StatusOr<FileLineReader> lines = FileLineReader::Open((folder / "output.jsonl").string());
+  while (lines.ok() && lines->Next()) {
+    const Json json = ParseJson(lines->line());
+    if (const std::optional<Nanoseconds> time = IntegerOf(json, "time"))
+      output.lines.push_back({.time = *time, .text = Truncate(TextOf(json, "text"), kMaxReasonBytes)});
+    if (output.lines.size() <= kMaxOutputLines) continue;
+    output.lines.pop_front();
+    ++output.omitted;
+  }
+  return output;
 }
 
 std::vector<LogFile> ListLogs(const std::filesystem::path& folder) {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -32,6 +33,8 @@ enum class CheckVerdict : std::uint8_t { kPass, kFail, kVoid };
 struct Check {
   std::string name;
   CheckVerdict verdict = CheckVerdict::kVoid;
+  std::string promise = {};
+  std::string judged = {};
   std::string reason;
   std::optional<Witness> witness;
 };
@@ -42,6 +45,8 @@ struct VerdictFile {
   std::vector<Check> checks;
   std::string command, version, started, sizes, links, outcomes;  // Empty if absent.
   std::vector<std::string> nemeses;
+  std::vector<std::string> left_out = {};  // Notes on the faults and workloads that were not available.
+  std::optional<Nanoseconds> command_ended = {};
 };
 
 // A line of faults.jsonl.
@@ -51,6 +56,25 @@ struct Fault {
   Nanoseconds start = 0;
   std::optional<Nanoseconds> end;  // Unset if still active at the end of the run.
   std::string detail;
+  bool missed = false;
+};
+
+// A line of leaders.jsonl.
+struct Leadership {
+  std::int64_t node = 0;
+  std::int64_t term = 0;
+  Nanoseconds start = 0;
+  Nanoseconds end = 0;
+};
+
+// The last lines of output.jsonl.
+struct CommandOutput {
+  struct Line {
+    Nanoseconds time = 0;
+    std::string text;
+  };
+  std::deque<Line> lines;
+  std::int64_t omitted = 0;  // Those before them.
 };
 
 struct LogFile {
@@ -63,6 +87,10 @@ absl::StatusOr<VerdictFile> ReadVerdictFile(const std::filesystem::path& folder)
 
 // Sorted by start; empty if the file is missing.
 absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folder);
+
+// Both skip malformed lines, and are empty if the file is missing.
+std::vector<Leadership> ReadLeaders(const std::filesystem::path& folder);
+CommandOutput ReadOutput(const std::filesystem::path& folder);
 
 // Sorted by name.
 std::vector<LogFile> ListLogs(const std::filesystem::path& folder);

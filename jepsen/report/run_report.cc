@@ -137,10 +137,6 @@ Outage NthSmallest(const std::vector<Outage>& all, std::size_t index) {
           .longest_gap = NthSmallest(all, index, &Outage::longest_gap)};
 }
 
-std::string Plural(std::int64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", FormatCount(count), noun, count == 1 ? "" : "s");
-}
-
 }  // namespace
 
 absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder) {
@@ -148,6 +144,9 @@ absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder) {
   CAIRN_ASSIGN_OR_RETURN(report.verdict_file, ReadVerdictFile(folder));
   CAIRN_ASSIGN_OR_RETURN(report.faults, ReadFaults(folder));
   report.logs = ListLogs(folder);
+  report.leaders = ReadLeaders(folder);
+  report.output = ReadOutput(folder);
+  report.length = report.verdict_file.command_ended.value_or(0);
 
   OutageTracker tracker(report.faults);
   ErrorTexts errors;
@@ -193,10 +192,23 @@ std::vector<OutageSummary> OutagesByFault(const RunReport& report) {
   return table;
 }
 
+FaultCoverage CoverageOf(const RunReport& report) {
+  FaultCoverage coverage{.ran = {}, .not_run = report.verdict_file.nemeses};
+  for (const Fault& fault : report.faults) {
+    if (!fault.missed) coverage.ran.insert(fault.name);
+  }
+  std::erase_if(coverage.not_run, [&](const std::string& kind) { return coverage.ran.contains(kind); });
+  return coverage;
+}
+
 std::string Headline(const RunReport& report) {
   const VerdictFile& verdict_file = report.verdict_file;
   if (verdict_file.verdict == CheckVerdict::kPass) {
-    return fmt::format("All {} held", Plural(static_cast<std::int64_t>(verdict_file.checks.size()), "check"));
+    const auto [ran, not_run] = CoverageOf(report);
+    const std::string kinds = Plural(std::ssize(ran) + std::ssize(not_run), "kind") + " of fault";
+    std::string under = not_run.empty() ? "under " + kinds : fmt::format("under {} of {}", ran.size(), kinds);
+    if (ran.empty()) under = "without any fault";
+    return fmt::format("All {} held {}", Plural(std::ssize(verdict_file.checks), "check"), under);
   }
   // Use the first check whose verdict is the overall one.
   for (const Check& check : verdict_file.checks) {

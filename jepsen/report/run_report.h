@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -95,6 +96,8 @@ struct RunReport {
   ScanResult scan;
   std::vector<Fault> faults;    // Sorted by start.
   std::vector<Outage> outages;  // Parallel to `faults`.
+  std::vector<Leadership> leaders;
+  CommandOutput output;
   std::map<std::string, OutcomeStats> by_f;
   OutcomeStats all;
   std::int64_t events = 0;  // Operations that are not requests, and not in `all`.
@@ -114,6 +117,13 @@ struct OutageSummary {
   Outage median, worst;
 };
 std::vector<OutageSummary> OutagesByFault(const RunReport& report);
+
+// The kinds of fault that were injected, and those that the run could have drawn and did not inject.
+struct FaultCoverage {
+  std::set<std::string> ran;
+  std::vector<std::string> not_run;
+};
+FaultCoverage CoverageOf(const RunReport& report);
 
 // One sentence that states the run's result.
 std::string Headline(const RunReport& report);

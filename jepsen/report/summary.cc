@@ -10,6 +10,7 @@
 #include "jepsen/history/printable.h"
 #include "jepsen/report/format.h"
 #include "jepsen/report/operation_text.h"
+#include "raft/base/join_text.h"
 
 namespace cairn::jepsen::report {
 namespace {
@@ -42,9 +43,19 @@ void AddChecks(std::string& page, const std::vector<Check>& checks) {
   page += '\n';
   AddLine(page, "Checks");
   for (const Check& check : checks) {
-    AddLine(page,
-            fmt::format("  {}  {:<{}}  {}", VerdictLabel(check.verdict), check.name, widest, check.reason));
+    const std::string promise =
+        check.judged.empty() ? check.promise : fmt::format("{} ({})", check.promise, check.judged);
+    AddLine(page, fmt::format("  {}  {:<{}}  {}", VerdictLabel(check.verdict), check.name, widest,
+                              promise.empty() ? check.reason : promise));
+    if (!promise.empty() && !check.reason.empty())
+      AddLine(page, fmt::format("{:{}}{}", "", widest + 10, check.reason));
   }
+}
+
+void AddCoverage(std::string& page, const RunReport& report) {
+  const auto [ran, not_run] = CoverageOf(report);
+  if (!ran.empty()) AddLine(page, "Faults that ran: " + JoinText(ran, ", "));
+  if (!not_run.empty()) AddLine(page, "Faults that did not: " + JoinText(not_run, ", "));
 }
 
 }  // namespace
@@ -55,6 +66,7 @@ std::string Summary(const RunReport& report) {
   AddLine(page, fmt::format("{}: {}", passed ? "PASS" : VerdictLabel(report.verdict_file.verdict),
                             Headline(report)));
   AddLine(page, DescribeRun(report));
+  AddCoverage(page, report);
   if (!report.verdict_file.sizes.empty()) AddLine(page, "Sizes: " + report.verdict_file.sizes);
   if (!report.verdict_file.links.empty()) AddLine(page, "Links: " + report.verdict_file.links);
   if (!report.verdict_file.outcomes.empty()) AddLine(page, "Outcomes: " + report.verdict_file.outcomes);

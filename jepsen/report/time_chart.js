@@ -3,7 +3,10 @@
 // levels: the same run in slices of several widths, finest first: {slice, ok, fail, unknown, p50, p99, max}, an element a slice,
 // times in microseconds, null where nothing ended. faults: {fault, node, start, end, detail, gap}, the last for how long no write was
 // acknowledged, null if none ever was again; marks: {name, time}, moments to point out. Both may be empty.
+// leaders: {node, term, start, end}; output: {time, text}, the lines of the user's command. Each gets a lane if it is given.
 
+const LEADER_LANE = "leader";
+const COMMAND_LANE = "the command";  // As its check is named.
 const OUTCOMES = [["ok", "ok"], ["fail", "failed"], ["unknown", "unknown"]];
 const CURVES = [["p50", "p50"], ["p99", "p99"], ["max", "slowest"]];
 
@@ -28,14 +31,16 @@ function unionOf(faults) {
 }
 
 class TimeChart extends Chart {
-  constructor(container, heading, {levels, faults, marks, last}) {
+  constructor(container, heading, {levels, faults, marks, last, leaders = [], output}) {
     super("Charts of operations per second, latency and faults. Arrow keys read values, plus and minus zoom, 0 shows all.", "readout");
     this.levels = levels;
     this.faults = faults;
     this.marks = marks;
     this.shades = unionOf(faults);
-    this.rows = [...new Set(faults.map((fault) => fault.fault))].sort();
-    this.rows.push(...new Set(marks.map((mark) => mark.name)));
+    this.leaders = leaders;
+    this.output = output ?? [];
+    this.rows = [...new Set([...(leaders.length ? [LEADER_LANE] : []), ...faults.map((fault) => fault.fault).sort(),
+      ...(output ? [COMMAND_LANE] : []), ...marks.map((mark) => mark.name)])];
     this.span = new Span(0, last, levels[0].slice * 8);
     this.at = null;  // The cursor: a time, or null.
 
@@ -183,15 +188,21 @@ class TimeChart extends Chart {
         make("text", where, narrow ? name : fitted(name, 21)));
     }
     const bars = make("g", {"clip-path": "url(#in-view)"});
-    for (const fault of this.faults.filter((each) => this.inView(each))) {
-      const y = this.topOfRow(fault.fault, place, height, narrow);
-      const width = this.widthOf(fault, 2.5);
-      const bar = make("rect", {class: "fault", x: this.x(fault.start), y, width, height: 16, rx: Math.min(3, width / 2)});
+    const draw = (row, style, span) => {
+      const y = this.topOfRow(row, place, height, narrow);
+      const width = this.widthOf(span, 2.5);
+      const bar = make("rect", {class: style, x: this.x(span.start), y, width, height: 16, rx: Math.min(3, width / 2)});
       bars.append(bar);
-      this.bars.push({fault, bar});
-      if (fault.node !== null && width > 12) {
-        bars.append(make("text", {class: "fault-name", x: this.x(fault.start) + width / 2, y: y + 12, "text-anchor": "middle"}, fault.node));
+      if (span.node !== null && width > 12) {
+        bars.append(make("text", {class: "fault-name", x: this.x(span.start) + width / 2, y: y + 12, "text-anchor": "middle"}, span.node));
       }
+      return bar;
+    };
+    for (const fault of this.faults.filter((each) => this.inView(each))) this.bars.push({fault, bar: draw(fault.fault, "fault", fault)});
+    for (const leader of this.leaders.filter((each) => this.inView(each))) draw(LEADER_LANE, "leader", leader);
+    for (const {time} of this.output) {
+      const span = {start: time, end: time, node: null};
+      if (this.inView(span)) draw(COMMAND_LANE, "printed", span);
     }
     lanes.append(bars);
     return lanes;
@@ -249,9 +260,12 @@ class TimeChart extends Chart {
       : `p50 ${duration(level.p50[i])}, p99 ${duration(level.p99[i])}, slowest ${duration(level.max[i])}`;
     const gap = (fault) => (fault.gap === null ? ", no write after it" : `, longest gap between writes ${duration(fault.gap)}`);
     const named = faults.slice(0, 6).map((fault) => nameOfFault(fault) + gap(fault)).join("; ") + (faults.length > 6 ? ` and ${faults.length - 6} more` : "");
+    const led = this.leaders.filter((each) => this.touches(each, time)).map(({node, term}) => `; node ${node} leads in term ${term}`);
+    const printed = this.output.findLast((line) => this.touches({start: line.time, end: line.time}, time));
     return [make("b", {}, clock(i * level.slice, level.slice)),
-      ` ${perSecond("ok")} ok, ${perSecond("fail")} failed, ${perSecond("unknown")} unknown a second; ${latency}`,
-      ...(faults.length ? [make("br"), make("b", {}, "during "), named] : [])];
+      ` ${perSecond("ok")} ok, ${perSecond("fail")} failed, ${perSecond("unknown")} unknown a second; ${latency}`, ...led,
+      ...(faults.length ? [make("br"), make("b", {}, "during "), named] : []),
+      ...(printed ? [make("br"), make("b", {}, "printed "), printed.text] : [])];
   }
 }
 

@@ -19,6 +19,7 @@
 #include "jepsen/report/run_report.h"
 #include "jepsen/report/summary.h"
 #include "raft/base/errno_text.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen::report {
@@ -66,7 +67,11 @@ OrderedJson WitnessData(const Witness& witness) {
 OrderedJson ChecksData(const std::vector<Check>& checks) {
   OrderedJson data = OrderedJson::array();
   for (const Check& check : checks) {
-    data.push_back({{"name", check.name}, {"verdict", Name(check.verdict)}, {"reason", check.reason}});
+    data.push_back({{"name", check.name},
+                    {"verdict", Name(check.verdict)},
+                    {"promise", check.promise},
+                    {"judged", check.judged},
+                    {"reason", check.reason}});
     if (check.witness.has_value()) data.back()["witness"] = WitnessData(*check.witness);
   }
   return data;
@@ -113,6 +118,24 @@ OrderedJson FaultsData(const RunReport& report) {
                     {"gap", Micros(report.outages[i].longest_gap)}});
   }
   return data;
+}
+
+OrderedJson LeadersData(const std::vector<Leadership>& leaders) {
+  OrderedJson data = OrderedJson::array();
+  for (const auto& [node, term, start, end] : leaders)
+    data.push_back({{"node", node}, {"term", term}, {"start", Micros(start)}, {"end", Micros(end)}});
+  return data;
+}
+
+// Null without a command.
+OrderedJson OutputData(const RunReport& report) {
+  if (!report.verdict_file.command_ended && report.output.lines.empty()) return nullptr;
+  OrderedJson lines = OrderedJson::array();
+  for (const auto& [time, text] : report.output.lines)
+    lines.push_back({{"time", Micros(time)}, {"text", text}});
+  return {{"lines", std::move(lines)},
+          {"left_out", report.output.omitted},
+          {"ended", Micros(report.verdict_file.command_ended)}};
 }
 
 OrderedJson OutageData(const RunReport& report) {
@@ -165,9 +188,10 @@ OrderedJson RunProperties(const RunReport& report) {
   add("Workload", header.workload);
   add("Nodes", fmt::to_string(header.nodes));
   add("Seed", fmt::to_string(header.seed));
-  std::string nemeses;
-  for (const std::string& nemesis : verdict_file.nemeses) nemeses += (nemeses.empty() ? "" : ", ") + nemesis;
-  add("Nemeses", nemeses);
+  const auto [ran, not_run] = CoverageOf(report);
+  add("Faults that ran", JoinText(ran, ", "));
+  add("Faults that did not", JoinText(not_run, ", "));
+  add("Not available", JoinText(verdict_file.left_out, "; "));
   add("Sizes", verdict_file.sizes);
   add("Links", verdict_file.links);
   add("Outcomes", verdict_file.outcomes);
@@ -201,6 +225,8 @@ nlohmann::ordered_json PageData(const RunReport& report) {
                                  {"last", Micros(report.length)},
                                  {"levels", Levels(report.slices)},
                                  {"faults", FaultsData(report)},
+                                 {"leaders", LeadersData(report.leaders)},
+                                 {"output", OutputData(report)},
                                  {"recovery", OutageData(report)},
                                  {"operations", OperationsData(report)},
                                  {"errors", ErrorsData(report.errors)}};

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
 
@@ -25,9 +26,24 @@ void FaultLog::Write(std::string_view fault, const FaultRecord& record, Nanoseco
   line["end"] = end;
   line["detail"] =
       record.outcome.empty() ? record.detail : fmt::format("{} ({})", record.detail, record.outcome);
+  if (record.missed) line["missed"] = true;
+  if (!record.missed) injected_.emplace(fault);
   if (!record.outcome.empty()) ++outcomes_[record.outcome];
   file_ << DumpJson(line) << std::endl;  // Flushed, in case the run is killed.
-  ++count_;
+  spans_.push_back({.start = start, .end = end, .name = fmt::format("{} ({})", fault, record.detail)});
+}
+
+std::string FaultLog::Around(Nanoseconds time) const {
+  std::vector<std::string> active;
+  const Span* latest = nullptr;
+  for (const Span& span : spans_) {
+    if (span.start <= time && time <= span.end) active.push_back(span.name);
+    if (span.end < time) latest = &span;
+  }
+  if (!active.empty()) return "during " + JoinText(active, " and ");
+  if (latest == nullptr) return "before the first fault";
+  return fmt::format("{:.1f} s after the end of {}", static_cast<double>(time - latest->end) / 1e9,
+                     latest->name);
 }
 
 std::string FaultLog::Outcomes() const {
@@ -37,79 +53,79 @@ std::string FaultLog::Outcomes() const {
   return text;
 }
 
+bool IsMet(const Selection::Request& request, const FaultLog& log) {
+  return std::ranges::any_of(request.kinds,
+                             [&](const NemesisKind* kind) { return log.injected().contains(kind->name); });
+}
+
 namespace {
 
 using std::chrono::milliseconds;
 
 constexpr milliseconds kHealthyTimeout{60'000};  // For all members to serve once no fault is active.
 
-bool OverlapsNothing(Layer layer) {
-  return layer == Layer::kExclusive || layer == Layer::kOldData || layer == Layer::kNewCluster;
-}
-
-bool NeedsHealthyCluster(Layer layer) {
-  return layer == Layer::kMembers || layer == Layer::kDamage || OverlapsNothing(layer);
-}
+constexpr std::chrono::seconds kTimeForOpening{30};
+constexpr int kMaxOvertimeAttempts = 5;  // For each word of --nemesis.
 
 }  // namespace
 
-bool FaultSchedule::CanOverlap(Layer a, Layer b) const {
-  if (a == b || OverlapsNothing(a) || OverlapsNothing(b)) return false;
-  if (NeedsHealthyCluster(a) && NeedsHealthyCluster(b)) return false;
-  return parts_.overlap_member_changes || (a != Layer::kMembers && b != Layer::kMembers);
-}
-
 absl::Status FaultSchedule::Run(std::chrono::seconds time) {
   const auto end = std::chrono::steady_clock::now() + time;
-  while (std::chrono::steady_clock::now() < end ||
-         std::ranges::any_of(parts_.workloads, &Workload::NeedsMoreTime)) {
+  FaultDeck deck(
+      selection_.kinds,
+      {.opens_at_leader = time >= kTimeForOpening, .overlap_member_changes = parts_.overlap_member_changes},
+      rng_);
+  while (!parts_.is_cut_short() && (std::chrono::steady_clock::now() < end || deck.is_opening() ||
+                                    std::ranges::any_of(parts_.workloads, &Workload::NeedsMoreTime))) {
     ShowActiveFaults();
-    if (!std::ranges::all_of(parts_.workloads, &Workload::WantsFaults)) {
+    if (std::ranges::all_of(parts_.workloads, &Workload::WantsFaults)) {
+      CAIRN_RETURN_IF_ERROR(RunRound(deck.Draw()));
+    } else {
       CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(50)));
-      continue;
     }
-    CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(rng_.Between(200, 2000))));
-    absl::Status status;
-    const std::vector<const NemesisKind*> drawn = Draw();
-    for (const NemesisKind* kind : drawn) {
-      status = Begin(*kind);
-      if (!status.ok()) break;
-      ShowActiveFaults();
-      // Often the next fault follows at once, while the cluster still reacts to this one.
-      const milliseconds hold(kind != drawn.back() && rng_.Chance(1, 2) ? rng_.Below(500)
-                                                                        : rng_.Between(300, 4000));
-      if (status = MonitorFor(hold); !status.ok()) break;
-    }
-    // Heal even after an error, since the final checks need a fault-free cluster.
-    const absl::Status ended = EndAll();
-    CAIRN_RETURN_IF_ERROR(status);
-    CAIRN_RETURN_IF_ERROR(ended);
-    for (const std::unique_ptr<Workload>& workload : parts_.workloads) workload->OnRoundEnded();
+  }
+  for (const Selection::Request& request : selection_.requests) {
+    for (int attempt = 0;
+         attempt < kMaxOvertimeAttempts && !parts_.is_cut_short() && !IsMet(request, parts_.log); ++attempt)
+      CAIRN_RETURN_IF_ERROR(RunRound({.kinds = {request.kinds[rng_.Below(request.kinds.size())]}}));
   }
   return absl::OkStatus();
 }
 
-// Draws one to three compatible faults.
-std::vector<const NemesisKind*> FaultSchedule::Draw() {
-  std::vector<const NemesisKind*> drawn;
-  while (!kinds_.empty() && (drawn.empty() || (drawn.size() < 3 && rng_.Chance(1, 2)))) {
-    const NemesisKind* const kind = kinds_[rng_.Below(kinds_.size())];
-    const bool fits = std::ranges::all_of(
-        drawn, [&](const NemesisKind* other) { return CanOverlap(other->layer, kind->layer); });
-    if (!fits) break;
-    // Faults end in reverse order, so the first one begins and ends without the others.
-    drawn.insert(NeedsHealthyCluster(kind->layer) ? drawn.begin() : drawn.end(), kind);
+absl::Status FaultSchedule::RunRound(const FaultDeck::Round& round) {
+  CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(rng_.Between(200, 2000))));
+  absl::Status status;
+  for (const NemesisKind* kind : round.kinds) {
+    if (parts_.is_cut_short()) break;
+    status = Begin(*kind, round.at_leader);
+    if (!status.ok()) break;
+    ShowActiveFaults();
+    // Often the next fault follows at once, while the cluster still reacts to this one. One at the leader
+    // outlasts an election, also of etcd, and the shortest lease.
+    const bool is_followed = kind != round.kinds.back() && rng_.Chance(1, 2);
+    const milliseconds hold(is_followed
+                                ? rng_.Below(500)
+                                : rng_.Between(round.at_leader ? 4000 : 300, round.at_leader ? 5000 : 4000));
+    if (status = MonitorFor(hold); !status.ok()) break;
   }
-  return drawn;
+  // Heal even after an error, since the final checks need a fault-free cluster.
+  status.Update(EndAll());
+  CAIRN_RETURN_IF_ERROR(status);
+  for (const std::unique_ptr<Workload>& workload : parts_.workloads) workload->OnRoundEnded();
+  return absl::OkStatus();
 }
 
-absl::Status FaultSchedule::Begin(const NemesisKind& kind) {
-  if (NeedsHealthyCluster(kind.layer)) CAIRN_RETURN_IF_ERROR(parts_.cluster.WaitAllServing(kHealthyTimeout));
+absl::Status FaultSchedule::Begin(const NemesisKind& kind, bool at_leader) {
+  if (at_leader || NeedsHealthyCluster(kind.layer))
+    CAIRN_RETURN_IF_ERROR(parts_.cluster.WaitAllServing(kHealthyTimeout));
   CAIRN_RETURN_IF_ERROR(parts_.monitor.Check());
   if (kind.layer == Layer::kDamage || kind.layer == Layer::kOldData) parts_.monitor.set_damage_expected(true);
   if (kind.layer == Layer::kNewCluster) parts_.monitor.SetNewClusterExpected(true);
   Rng rng(rng_.Next());  // How much a fault draws depends on timing, and must not shift the schedule.
-  Fault fault{.kind = &kind, .nemesis = MakeNemesis(kind), .record = {}, .start = parts_.recorder.Now()};
+  Fault fault{.kind = &kind,
+              .nemesis = at_leader ? MakeNemesis(kind.at_leader) : MakeNemesis(kind),
+              .record = {},
+              .start = parts_.recorder.Now()};
   absl::StatusOr<FaultRecord> record = fault.nemesis->Begin(parts_.cluster, rng);
   if (!record.ok()) {
     parts_.log.Write(kind.name, {.node = {}, .detail = std::string(MessageOf(record.status()))}, fault.start,
@@ -159,7 +175,7 @@ absl::Status FaultSchedule::EndAll() {
 
 absl::Status FaultSchedule::MonitorFor(milliseconds time) {
   const auto end = std::chrono::steady_clock::now() + time;
-  while (std::chrono::steady_clock::now() < end) {
+  while (std::chrono::steady_clock::now() < end && !parts_.is_cut_short()) {
     CAIRN_RETURN_IF_ERROR(parts_.monitor.Check());
     CAIRN_RETURN_IF_ERROR(parts_.cluster.RunFor(milliseconds(50)));
   }

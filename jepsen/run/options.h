@@ -36,6 +36,9 @@ struct MigrationOptions {
   bool diverged = false;                                    // See diverged_etcd.h.
 };
 
+// RunOptions::time of a run that lasts as long as the user's command.
+inline constexpr std::chrono::seconds kNoTimeLimit = std::chrono::years(1);
+
 // The configuration of a run.
 struct RunOptions {
   std::string target = "cairn";  // Or "etcd". Selects the available faults and the known bugs.
@@ -55,6 +58,8 @@ struct RunOptions {
   std::string password;
 
   std::chrono::seconds time{60};
+  // The user's program, or empty. The faults end when it does, or after `time`.
+  std::vector<std::string> user_command;
   std::optional<FailoverOptions> failover;    // Replaces `time` and `nemeses`.
   std::optional<KillOptions> kills;           // Likewise.
   std::optional<MigrationOptions> migration;  // Likewise.

@@ -6,6 +6,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "jepsen/run/options.h"
+
 namespace cairn::jepsen {
 
 ProgressPrinter::ProgressPrinter(const Recorder& recorder, std::chrono::seconds total)
@@ -47,9 +49,11 @@ void ProgressPrinter::Print(const std::string& what, std::int64_t since_last,
                             std::chrono::duration<double> time) const {
   const Recorder::Counts counts = recorder_.counts();
   const std::int64_t seconds = recorder_.Now() / 1'000'000'000;
-  fmt::print(stderr, "{}{}:{:02} of {}:{:02}  {} done, {:.0f}/s; {} failed, {} unknown | {}{}",
-             on_terminal_ ? "\r" : "", seconds / 60, seconds % 60, total_.count() / 60, total_.count() % 60,
-             counts.ok, static_cast<double>(since_last) / time.count(), counts.failed, counts.unknown, what,
+  const std::string total =
+      total_ == kNoTimeLimit ? "" : fmt::format(" of {}:{:02}", total_.count() / 60, total_.count() % 60);
+  fmt::print(stderr, "{}{}:{:02}{}  {} done, {:.0f}/s; {} failed, {} unknown | {}{}",
+             on_terminal_ ? "\r" : "", seconds / 60, seconds % 60, total, counts.ok,
+             static_cast<double>(since_last) / time.count(), counts.failed, counts.unknown, what,
              on_terminal_ ? "\033[K" : "\n");
 }
 

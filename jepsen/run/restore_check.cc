@@ -60,6 +60,7 @@ absl::StatusOr<RestoreCheck::State> RestoreCheck::Restore(const std::vector<std:
 }
 
 absl::Status RestoreCheck::CheckArchive(const State& expected) {
+  ++revisions_;
   const std::int64_t revision = expected.header().revision();
   std::vector<std::string> arguments = {fmt::format("--to={}", revision), "--bump-revision=0"};
   for (const std::string& flag : cluster_.archive().flags()) arguments.push_back(flag);

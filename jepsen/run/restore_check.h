@@ -29,7 +29,8 @@ class RestoreCheck {
   // Checks each scheduled backup in `directory`.
   absl::Status CheckBackups(const std::string& directory);
 
-  std::size_t files() const { return files_; }  // The snapshots and backups checked.
+  std::size_t files() const { return files_; }                        // The snapshots and backups checked.
+  [[nodiscard]] std::size_t revisions() const { return revisions_; }  // Those restored from the archive.
 
  private:
   // Runs `snapshot restore` with `arguments`, which must yield `revision`. Returns all keys.
@@ -39,6 +40,7 @@ class RestoreCheck {
   Recorder* const serializable_;
   std::unique_ptr<TortureCluster> restored_;  // Created on first use.
   std::size_t files_ = 0;
+  std::size_t revisions_ = 0;
 };
 
 // Reads all keys at random moments of a run, and compares restores from the archive with them. It cannot read

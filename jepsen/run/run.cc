@@ -16,10 +16,13 @@
 
 #include "jepsen/checker/analysis.h"
 #include "jepsen/checker/check_file.h"
-#include "jepsen/nemesis/managed/membership_observer.h"
+#include "jepsen/cluster/clients.h"
+#include "jepsen/cluster/mutual_tls.h"
+#include "jepsen/nemesis/membership_observer.h"
 #include "jepsen/report/write_report.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/fault_schedule.h"
+#include "jepsen/run/leader_log.h"
 #include "jepsen/run/migration.h"
 #include "jepsen/run/progress.h"
 #include "jepsen/run/repeated_faults.h"
@@ -28,8 +31,10 @@
 #include "jepsen/run/selection.h"
 #include "jepsen/run/server_sizes.h"
 #include "jepsen/run/throughput.h"
+#include "jepsen/run/user_command.h"
 #include "jepsen/workload/workload.h"
 #include "kv/client/guarded_write.h"
+#include "raft/base/join_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -45,7 +50,7 @@ constexpr milliseconds kQuietPeriod{2'000};  // Minimum load time after healing.
 constexpr milliseconds kProgressTimeout{30'000};
 // Enough for the log segments, a few tables and some free space.
 constexpr std::uint64_t kSmallDiskMib = 1024;
-constexpr char kExternalPrefix[] = "cairn-torture/";  // Of all keys that runs write to an external cluster.
+constexpr char kExternalPrefix[] = "cairn-torture/";  // Of the workloads' keys, if there may be others.
 
 absl::Status MakeFolder(const std::string& path) {
   std::error_code error;
@@ -61,8 +66,8 @@ class Torture {
 
   // Sets up the cluster. Errors here are usage or environment errors, not test failures.
   absl::Status Prepare();
-  // Runs the load and the faults. From here on, errors are recorded as failed checks.
-  void Execute();
+  // Runs the load and the faults. Once the user's command has started, errors are recorded as failed checks.
+  absl::Status Execute();
   void Check();
   absl::StatusOr<RunResult> WriteResults();
 
@@ -71,13 +76,19 @@ class Torture {
   void ChooseLinks();
   ServerSizes ChooseSizes() const;
   absl::Status SpareOtherKeys();
+  absl::Status DropHarmful();
   std::string KeyPrefix() const;
   absl::Status StartCluster();
   absl::Status EnableAuth();
   absl::Status ReadVersion();
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
+  [[nodiscard]] bool has_history() const { return kinds_.front() != &kProbeWorkload; }  // One to judge.
   std::uint64_t fills_mib() const { return kinds_.empty() ? 0 : kinds_.front()->fills_mib; }
   void StartWorkloads();
+  absl::Status StartCommand();
+  void FinishCommand();
+  void CheckInjected();
+  void CheckFinalState(ProgressPrinter& progress);
   absl::Status InjectFaults(ProgressPrinter& progress);
   // Empty if the throughput suffices.
   std::string ThroughputShortfall() const;
@@ -99,7 +110,9 @@ class Torture {
   std::atomic<Nanoseconds> healthy_since_ = -1;   // -1 until healed.
   std::vector<std::unique_ptr<Recorder>> parts_;  // One per workload of a mixed history.
   std::vector<std::unique_ptr<Workload>> workloads_;
-  Recorder* serializable_ = nullptr;  // The recorder of that workload, if it runs.
+  Recorder* serializable_ = nullptr;      // The recorder of that workload, if it runs.
+  std::unique_ptr<UserCommand> command_;  // Null without one.
+  std::string command_result_;            // How it has ended, unless it has failed.
   std::optional<RestoreCheck> restore_check_;
   std::string version_;   // The servers' version.
   std::string failover_;  // Summary of the failover times.
@@ -222,13 +235,19 @@ absl::Status Torture::SpareOtherKeys() {
     return Annotate(counted.status(), "cannot read the cluster");
   const auto is_empty = [](const auto& range) { return range.response_range().count() == 0; };
   if (counted.ok() && std::ranges::all_of(counted->responses(), is_empty)) return absl::OkStatus();
+  return DropHarmful();
+}
+
+absl::Status Torture::DropHarmful() {
   CAIRN_ASSIGN_OR_RETURN(const auto notes, DropHarmfulWorkloads(kinds_, options_.workloads));
   nemeses_.notes.append_range(notes);
   return absl::OkStatus();
 }
 
 std::string Torture::KeyPrefix() const {
-  return options_.endpoints.empty() ? "" : fmt::format("{}{:x}/", kExternalPrefix, started_);
+  return options_.endpoints.empty() && options_.user_command.empty()
+             ? ""
+             : fmt::format("{}{:x}/", kExternalPrefix, started_);
 }
 
 absl::Status Torture::Prepare() {
@@ -238,6 +257,7 @@ absl::Status Torture::Prepare() {
     return absl::FailedPreconditionError(options_.folder + " has a run in it already; name another folder");
   }
   CAIRN_ASSIGN_OR_RETURN(cluster_, MakeCluster());
+  if (!options_.user_command.empty() && options_.endpoints.empty()) CAIRN_RETURN_IF_ERROR(DropHarmful());
   if (!options_.endpoints.empty()) CAIRN_RETURN_IF_ERROR(SpareOtherKeys());
   if (options_.line) cluster_->network().SetLines(*options_.line);
   if (const std::optional<MigrationOptions>& migration = options_.migration) {
@@ -273,7 +293,9 @@ absl::Status Torture::StartCluster() {
 absl::Status Torture::ReadVersion() {
   CAIRN_ASSIGN_OR_RETURN(const kv::client::pb::StatusResponse status,
                          cluster_->client().maintenance().Status(0));
-  version_ = status.version();
+  // cairn's Status has the version of etcd's API that it implements.
+  const auto own = cluster_->client().maintenance().Version(0);
+  version_ = own.ok() ? "cairn " + own->server() : "etcd " + status.version();
   return absl::OkStatus();
 }
 
@@ -316,6 +338,44 @@ void Torture::StartWorkloads() {
   }
 }
 
+absl::Status Torture::StartCommand() {
+  std::vector<std::string> addresses = options_.endpoints;
+  for (std::size_t node = 0; node < cluster_->servers(); ++node) {
+    const NodeConfig& config = cluster_->node(node).config();
+    addresses.push_back(fmt::format("{}:{}", config.address, config.client_port));
+  }
+  const std::vector<std::string> variables = ClientVariables(
+      JoinText(addresses, ","), options_.secure ? RootCertificateIn(PathOf("data/certs")) : options_.tls,
+      options_.user.empty() ? "" : options_.user + ":" + options_.password);
+  CAIRN_ASSIGN_OR_RETURN(
+      command_, UserCommand::Start(options_.user_command, variables, *recorder_, PathOf("output.jsonl")));
+  return absl::OkStatus();
+}
+
+void Torture::FinishCommand() {
+  const absl::StatusOr<std::string> end = command_->Finish();
+  const RunChecks::Judged judged(command_->lines(), "output line");
+  command_result_ = end.value_or("");
+  if (end.ok()) return checks_.Add("the command", judged, RunVerdict::kPass, *end);
+  // A signal for cairn-torture is no failure of the command.
+  checks_.Add("the command", judged, interrupted ? RunVerdict::kVoid : RunVerdict::kFail,
+              fmt::format("{}, {}", MessageOf(end.status()), faults_->Around(command_->ended_at())));
+}
+
+void Torture::CheckInjected() {
+  std::vector<std::string> missing;
+  for (const Selection::Request& request : nemeses_.requests) {
+    if (!IsMet(request, *faults_)) missing.push_back(request.word);
+  }
+  const bool has_ended_early = command_ != nullptr && command_->has_ended();
+  checks_.Add("faults are injected", {faults_->injected().size(), "kind"},
+              missing.empty() ? RunVerdict::kPass : RunVerdict::kVoid,
+              missing.empty()
+                  ? ""
+                  : fmt::format("no fault of --nemesis {} was injected{}", JoinText(missing, ","),
+                                has_ended_early ? " before the command ended; let it run longer" : ""));
+}
+
 absl::Status Torture::Heal(milliseconds timeout) {
   // A nemesis that failed may have left its fault in place.
   if (cluster_->servers() > 0) cluster_->network().Heal();
@@ -336,14 +396,16 @@ absl::Status Torture::Heal(milliseconds timeout) {
 }
 
 absl::Status Torture::InjectFaults(ProgressPrinter& progress) {
-  const FaultSchedule::Parts parts{.cluster = *cluster_,
-                                   .recorder = *recorder_,
-                                   .log = *faults_,
-                                   .progress = progress,
-                                   .monitor = monitor_,
-                                   .restore_check = *restore_check_,
-                                   .workloads = workloads_,
-                                   .overlap_member_changes = options_.target == "cairn"};
+  const FaultSchedule::Parts parts{
+      .cluster = *cluster_,
+      .recorder = *recorder_,
+      .log = *faults_,
+      .progress = progress,
+      .monitor = monitor_,
+      .restore_check = *restore_check_,
+      .workloads = workloads_,
+      .overlap_member_changes = options_.target == "cairn",
+      .is_cut_short = [this] { return command_ != nullptr && command_->has_ended(); }};
   if (migration_) {
     CAIRN_RETURN_IF_ERROR(migration_->Run(parts));
     return ReadVersion();
@@ -352,7 +414,7 @@ absl::Status Torture::InjectFaults(ProgressPrinter& progress) {
     Rng rng(options_.seed);
     return KillRepeatedly(parts, *options_.kills, rng);
   }
-  if (!options_.failover) return FaultSchedule(parts, nemeses_.kinds, options_.seed).Run(options_.time);
+  if (!options_.failover) return FaultSchedule(parts, nemeses_, options_.seed).Run(options_.time);
   CAIRN_ASSIGN_OR_RETURN(std::vector<double> times, MeasureFailover(parts, *options_.failover));
   CAIRN_ASSIGN_OR_RETURN(failover_, CheckFailover(std::move(times), *options_.failover));
   return absl::OkStatus();
@@ -367,39 +429,31 @@ std::string Torture::ThroughputShortfall() const {
   return CheckThroughput(done, std::chrono::nanoseconds(recorder_->Now()), options_.min_rate);
 }
 
-void Torture::Execute() {
+absl::Status Torture::Execute() {
   recorder_ = std::make_unique<Recorder>(*writer_);
+  if (!options_.user_command.empty()) CAIRN_RETURN_IF_ERROR(StartCommand());
+  const LeaderLog leaders(cluster_->endpoints(), channel_, *recorder_, PathOf("leaders.jsonl"));
   ProgressPrinter progress(*recorder_, options_.time);
   StartWorkloads();
   restore_check_.emplace(*cluster_, serializable_);
-  checks_.Add("servers go on", InjectFaults(progress));
+  const absl::Status injected = InjectFaults(progress);
+  checks_.Add("servers go on", {faults_->count(), "fault"}, injected);
+  if (injected.ok() && !nemeses_.requests.empty()) CheckInjected();
   const std::string too_few = ThroughputShortfall();
-  checks_.Add("rate", too_few.empty() ? RunVerdict::kPass : RunVerdict::kVoid, too_few);
+  if (has_history())
+    checks_.Add("enough operations", {recorder_->counts().ok, "operation"},
+                too_few.empty() ? RunVerdict::kPass : RunVerdict::kVoid, too_few);
   progress.SetStatus("all faults are over; waiting for every node");
   const absl::Status healed = Heal(checks_.run_verdict() == RunVerdict::kFail ? kHealAfterFailure : kHeal);
-  checks_.Add("heals", healed);
+  checks_.Add("heals", {cluster_->size(), "member"}, healed);
   // A fault that failed may have left another size declared.
   if (options_.self_managed && checks_.run_verdict() != RunVerdict::kFail)
-    checks_.Add("membership converges", MembershipObserver(*cluster_).Start());
+    checks_.Add("membership converges", {cluster_->size(), "member"}, MembershipObserver(*cluster_).Start());
   progress.SetStatus("stopping the clients");
+  if (command_ != nullptr) FinishCommand();
   for (const std::unique_ptr<Workload>& workload : workloads_) workload->Stop();
-  progress.SetStatus("final reads");
-  absl::Status read;
-  for (std::size_t i = 0; i < workloads_.size() && healed.ok() && read.ok(); ++i)
-    read = workloads_[i]->FinalRead();
-  checks_.Add("final reads", read);
-  if (healed.ok()) checks_.Add("members are equal", CheckEqualHashes(*cluster_));
-  if (healed.ok() && migration_) checks_.Add("digests are equal", CheckEqualDigests(*cluster_));
-  if (healed.ok() && options_.migration && options_.migration->diverged)
-    checks_.Add("the majority's data is kept", CheckMajorityValue(*cluster_));
+  if (healed.ok()) CheckFinalState(progress);
   workloads_.clear();
-  if (healed.ok() && archive_) {
-    progress.SetStatus("restoring from the archive");
-    const absl::StatusOr<std::string> restores = archive_->Finish(*restore_check_);
-    checks_.Add("restores are equal", restores.status());
-    restores_ = restores.value_or("");
-    checks_.Add("backups restore", restore_check_->CheckBackups(PathOf("data/backups")));
-  }
   archive_.reset();
   if (serializable_ != nullptr) RecordRollbacks(*cluster_, *serializable_);
   // The keys of a failed run are evidence.
@@ -410,20 +464,46 @@ void Torture::Execute() {
         cluster_->client().kv().Delete(all.request_delete_range(), {.timeout = kHeal}).status();
     if (!deleted.ok()) fmt::print(stderr, "the keys below {} remain: {}\n", KeyPrefix(), MessageOf(deleted));
   }
+  return absl::OkStatus();
+}
+
+void Torture::CheckFinalState(ProgressPrinter& progress) {
+  progress.SetStatus("final reads");
+  absl::Status read;
+  for (std::size_t i = 0; i < workloads_.size() && read.ok(); ++i) read = workloads_[i]->FinalRead();
+  if (has_history()) checks_.Add("final reads", {workloads_.size(), "workload"}, read);
+  const RunChecks::Judged members(cluster_->size(), "member");
+  checks_.Add("members are equal", members, CheckEqualHashes(*cluster_));
+  if (migration_) checks_.Add("digests are equal", members, CheckEqualDigests(*cluster_));
+  if (options_.migration && options_.migration->diverged)
+    checks_.Add("the majority's data is kept", {1, "key"}, CheckMajorityValue(*cluster_));
+  workloads_.clear();
+  if (!archive_) return;
+  progress.SetStatus("restoring from the archive");
+  const absl::StatusOr<std::string> restores = archive_->Finish(*restore_check_);
+  checks_.Add("restores are equal", {restore_check_->revisions(), "revision"}, restores.status());
+  restores_ = restores.value_or("");
+  const std::size_t snapshots = restore_check_->files();
+  const absl::Status backups = restore_check_->CheckBackups(PathOf("data/backups"));
+  checks_.Add("backups restore", {restore_check_->files() - snapshots, "backup"}, backups);
 }
 
 // ---- Results ----
 
 void Torture::Check() {
-  checks_.Add("servers end in order", StopAll(*cluster_));
-  absl::Status logs = ScanLogs(PathOf("logs"));
-  logs.Update(monitor_.Check());
-  checks_.Add("logs", logs);
+  if (cluster_->servers() > 0) {
+    checks_.Add("servers end in order", {cluster_->servers(), "server"}, StopAll(*cluster_));
+    std::int64_t lines = 0;
+    absl::Status logs = ScanLogs(PathOf("logs"), lines);
+    logs.Update(monitor_.Check());
+    checks_.Add("clean logs", {lines, "line"}, logs);
+  }
   const absl::Status written = writer_->Close();
+  if (written.ok() && !has_history()) return;
   const absl::StatusOr<std::vector<HistoryVerdict>> verdicts =
       written.ok() ? CheckFile(PathOf("history.jsonl"), CheckLimits()) : written;
   if (!verdicts.ok()) {
-    checks_.Add("history", RunVerdict::kVoid, std::string(MessageOf(verdicts.status())));
+    checks_.Add("history", {0, "operation"}, RunVerdict::kVoid, std::string(MessageOf(verdicts.status())));
     return;
   }
   for (const HistoryVerdict& verdict : *verdicts) checks_.Add(verdict);
@@ -437,7 +517,9 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
       {"sizes", sizes_},
       {"links", links_},
       {"outcomes", faults_->Outcomes()},
+      {"left_out", nemeses_.notes},
       {"nemeses", nlohmann::json::array()}};
+  if (command_ != nullptr) metadata["command_ended"] = command_->ended_at();
   for (const NemesisKind* kind : nemeses_.kinds) metadata["nemeses"].push_back(kind->name);
   CAIRN_RETURN_IF_ERROR(checks_.Write(PathOf("verdict.json"), std::move(metadata)));
   const absl::StatusOr<std::string> summary = report::WriteReport(options_.folder);
@@ -454,6 +536,8 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
   std::string verdict_line =
       fmt::format("{} operations, {} faults, seed {}", counts.ok + counts.failed + counts.unknown,
                   faults_->count(), options_.seed);
+  if (!command_result_.empty())
+    verdict_line = fmt::format("the command: {}; {}", command_result_, verdict_line);
   if (options_.migration && faults_->count() > 0)
     verdict_line = fmt::format("{}; {}", faults_->Outcomes(), verdict_line);
   if (restore_check_->files() > 0)
@@ -470,7 +554,7 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
 absl::StatusOr<RunResult> Run(const RunOptions& options) {
   Torture torture(options);
   CAIRN_RETURN_IF_ERROR(torture.Prepare());
-  torture.Execute();
+  CAIRN_RETURN_IF_ERROR(torture.Execute());
   torture.Check();
   return torture.WriteResults();
 }

@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include "jepsen/report/format.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
 
@@ -28,22 +30,55 @@ std::string_view NameOf(RunVerdict run_verdict) {
   return "void";
 }
 
-void RunChecks::Add(std::string name, RunVerdict run_verdict, std::string reason) {
-  checks_.push_back(
-      {.name = std::move(name), .run_verdict = run_verdict, .reason = std::move(reason), .witness = {}});
+namespace {
+
+std::string_view PromiseOf(std::string_view check) {
+  static const auto& promises = *new std::map<std::string_view, std::string_view>{
+      {"the command", "The command did not fail."},
+      {"faults are injected", "Each fault that was asked for was injected."},
+      {"servers go on", "No server exited by itself, and the cluster reacted to each fault as it must."},
+      {"enough operations", "Enough operations succeeded for the other checks to mean something."},
+      {"heals", "After the last fault, every member served and operations succeeded again."},
+      {"membership converges", "In the end, every node was a voter again."},
+      {"final reads", "Each workload could read its final state."},
+      {"members are equal", "In the end, all members had the same keys and history."},
+      {"digests are equal", "In the end, all members had the same state, with leases and users."},
+      {"the majority's data is kept", "The value of the diverged member was not taken over."},
+      {"restores are equal", "Each restore from the archive had the keys of the cluster at that revision."},
+      {"backups restore", "Each scheduled backup could be restored."},
+      {"servers end in order", "Each server shut down gracefully on SIGTERM."},
+      {"clean logs", "No log shows a crash, two leaders in one term, or damage that no fault caused."},
+      {"history", "The history could be read and judged."},
+  };
+  const auto found = promises.find(check);
+  const std::string_view promise = found == promises.end() ? GuaranteeOf(check) : found->second;
+  CAIRN_ASSERT(!promise.empty(), "the check '{}' has no promise", check);
+  return promise;
 }
 
-void RunChecks::Add(std::string name, const absl::Status& status) {
+}  // namespace
+
+void RunChecks::Add(std::string name, Judged judged, RunVerdict run_verdict, std::string reason) {
+  const std::string_view promise = PromiseOf(name);
+  checks_.push_back({.name = std::move(name),
+                     .promise = promise,
+                     .judged = report::Plural(judged.count, judged.noun),
+                     .run_verdict = run_verdict,
+                     .reason = std::move(reason),
+                     .witness = {}});
+}
+
+void RunChecks::Add(std::string name, Judged judged, const absl::Status& status) {
   // An interrupted run is inconclusive.
   const RunVerdict bad = absl::IsCancelled(status) ? RunVerdict::kVoid : RunVerdict::kFail;
-  Add(std::move(name), status.ok() ? RunVerdict::kPass : bad, std::string(MessageOf(status)));
+  Add(std::move(name), judged, status.ok() ? RunVerdict::kPass : bad, std::string(MessageOf(status)));
 }
 
 void RunChecks::Add(const HistoryVerdict& verdict) {
   RunVerdict run_verdict = RunVerdict::kVoid;
   if (verdict.validity == Validity::kValid) run_verdict = RunVerdict::kPass;
   if (verdict.validity == Validity::kInvalid) run_verdict = RunVerdict::kFail;
-  Add(verdict.check, run_verdict, verdict.reason);
+  Add(verdict.check, {verdict.judged, "operation"}, run_verdict, verdict.reason);
   checks_.back().witness = WitnessToJson(verdict);
 }
 
@@ -68,8 +103,11 @@ absl::Status RunChecks::Write(const std::string& path, nlohmann::ordered_json me
   metadata["verdict"] = NameOf(run_verdict());
   metadata["checks"] = nlohmann::ordered_json::array();
   for (const Check& check : checks_) {
-    nlohmann::ordered_json entry = {
-        {"name", check.name}, {"verdict", NameOf(check.run_verdict)}, {"reason", check.reason}};
+    nlohmann::ordered_json entry = {{"name", check.name},
+                                    {"verdict", NameOf(check.run_verdict)},
+                                    {"promise", check.promise},
+                                    {"judged", check.judged},
+                                    {"reason", check.reason}};
     if (!check.witness.is_null()) entry["witness"] = check.witness;
     metadata["checks"].push_back(std::move(entry));
   }
@@ -144,13 +182,14 @@ absl::Status StopAll(TortureCluster& cluster) {
   return first;
 }
 
-absl::Status ScanLogs(const std::string& directory) {
+absl::Status ScanLogs(const std::string& directory, std::int64_t& lines) {
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
     std::ifstream log(entry.path());
     std::int64_t number = 0;
     for (std::string line; std::getline(log, line);) {
       ++number;
+      ++lines;
       const bool crashed =
           std::ranges::any_of(kCrashMarkers, [&](std::string_view words) { return line.contains(words); });
       if (crashed) {

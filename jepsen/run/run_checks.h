@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include <concepts>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -18,9 +19,19 @@ enum class RunVerdict : std::uint8_t { kPass, kFail, kVoid };
 // The results of a run's checks: the content of verdict.json (docs/formats/history.md).
 class RunChecks {
  public:
-  void Add(std::string name, RunVerdict run_verdict, std::string reason = "");
+  // How much a check has looked at, such as 3 and "member".
+  struct Judged {
+    std::int64_t count = 0;
+    std::string_view noun;
+
+    Judged(std::integral auto number, std::string_view what)
+        : count(static_cast<std::int64_t>(number)), noun(what) {}
+  };
+
+  // REQUIRES: run_checks.cc has a promise for `name`.
+  void Add(std::string name, Judged judged, RunVerdict run_verdict, std::string reason = "");
   // OK is a pass, Cancelled is void, and any other error is a failure.
-  void Add(std::string name, const absl::Status& status);
+  void Add(std::string name, Judged judged, const absl::Status& status);
   void Add(const HistoryVerdict& verdict);
 
   // The overall result: kFail takes precedence over kVoid, and kVoid over kPass.
@@ -34,6 +45,8 @@ class RunChecks {
  private:
   struct Check {
     std::string name;
+    std::string_view promise;
+    std::string judged;
     RunVerdict run_verdict = RunVerdict::kVoid;
     std::string reason;
     nlohmann::ordered_json witness;  // Null: none.
@@ -55,7 +68,8 @@ absl::Status CheckEqualDigests(TortureCluster& cluster);
 absl::Status StopAll(TortureCluster& cluster);
 
 // Returns the first log line that reports a failed assertion, a sanitizer error or a panic as an error.
-absl::Status ScanLogs(const std::string& directory);
+// Adds the lines that it has read to `lines`.
+absl::Status ScanLogs(const std::string& directory, std::int64_t& lines);
 
 // Writes the `rollback` records of a run: the times at which a member's revision may go back.
 void RecordRollbacks(TortureCluster& cluster, Recorder& recorder);

@@ -67,13 +67,13 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
   for (const std::string& word : options.nemeses) {
     if (word == "none") continue;
     bool known = false;
-    bool is_available = word == "all";
+    Selection::Request request{.word = word, .kinds = {}};
     for (const NemesisKind& kind : NemesisKinds()) {
       if (word == "all" ? !kind.in_all && !options.self_managed : !MatchesName(word, kind)) continue;
       known = true;
       const std::string reason = UnavailableReason(kind, options, capabilities);
       if (reason.empty()) {
-        is_available = true;
+        request.kinds.push_back(&kind);
         if (!std::ranges::contains(selection.kinds, &kind)) selection.kinds.push_back(&kind);
       } else if (word != kind.name) {
         selection.notes.push_back(fmt::format("without {}: {}", kind.name, reason));
@@ -84,15 +84,19 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
     }
     if (!known)
       return absl::InvalidArgumentError(fmt::format("--nemesis {} is not known; --help lists them", word));
-    if (!is_available)
+    if (!request.kinds.empty()) {
+      selection.requests.push_back(std::move(request));
+    } else if (word != "all") {
       return absl::InvalidArgumentError(
           fmt::format("--nemesis {} is not available; {}", word, selection.notes.back()));
+    }
   }
   return selection;
 }
 
 absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,
                                                                  bool has_auth) {
+  if (names.empty()) return std::vector{&kProbeWorkload};
   std::vector<const WorkloadKind*> selected;
   for (const WorkloadKind& kind : WorkloadKinds()) {
     const bool wanted = std::ranges::any_of(names, [&](const std::string& name) {

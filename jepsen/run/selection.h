@@ -13,6 +13,13 @@ namespace cairn::jepsen {
 
 // The nemeses that a run uses.
 struct Selection {
+  // A word of --nemesis, and the available kinds that it stands for. The run owes one of them.
+  struct Request {
+    std::string word;
+    std::vector<const NemesisKind*> kinds;
+  };
+
+  std::vector<Request> requests;
   std::vector<const NemesisKind*> kinds;
   std::vector<std::string> notes;  // The nemeses that were skipped, with reasons.
 };
@@ -28,7 +35,8 @@ struct Capabilities {
 // which nothing is available.
 absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabilities& capabilities);
 
-// Resolves --workload. "mixed" selects every available workload with `in_mixed`.
+// Resolves --workload. "mixed" selects every available workload with `in_mixed`, and no name
+// selects kProbeWorkload.
 absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,
                                                                  bool has_auth);
 

@@ -136,4 +136,8 @@ struct WorkloadKind {
 };
 const std::vector<WorkloadKind>& WorkloadKinds();
 
+// The load beside a user's command. It shows when writes are possible, but changes no key or revision, and
+// does not mind what the command does to them. It has no checker.
+extern const WorkloadKind kProbeWorkload;
+
 }  // namespace cairn::jepsen

@@ -78,12 +78,16 @@ bool EmptyFounder::IsOfGrownCluster(const raft::Hello& hello, const Members& mem
 // with the state `existing`.
 bool EmptyFounder::IsReturningFounder(const raft::Hello& hello, const Members& members) const {
   const MemberInfo* const self = members.Find(identity_.member);
-  if (self == nullptr || self->incarnation != identity_.incarnation) return false;
+  const auto has_run = [](const MemberInfo& member) { return member.incarnation.has_value(); };
+  // A member serves before it has published itself, and cannot publish once its peer has stopped.
+  if (self == nullptr || self->incarnation.value_or(identity_.incarnation) != identity_.incarnation ||
+      std::ranges::none_of(members.members, has_run))
+    return false;
   if (hello.cluster != identity_.cluster) {
-    const auto has_run = [](const MemberInfo& member) { return member.incarnation.has_value(); };
     // A member that has been added to a cluster starts empty too.
     const bool has_only_founders = identity_.cluster == ClusterIdOf(members.config.All());
-    return IsOfRecoveredCluster(hello) && has_only_founders &&
+    // The last founder of a healthy cluster is about to publish.
+    return IsOfRecoveredCluster(hello) && has_only_founders && has_run(*self) &&
            !std::ranges::all_of(members.members, has_run) && BeganEmpty(lineage_);
   }
   const MemberInfo* const caller = members.Find(hello.member);

@@ -42,6 +42,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.origin = RandomNonZero();
   options.core.nonce = RandomNonZero();
   options.tick = kTick;
+  options.hastens_first_election = true;
   options.priority_of = PriorityOfCommand;
   options.keys_of = KeysOfCommand;
   options.no_op = EncodeCommand(CommandKind::kLeaseExpire, "");

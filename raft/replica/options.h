@@ -30,6 +30,9 @@ struct ReplicaOptions {
 
   std::chrono::milliseconds tick{10};  // Duration of one tick of `core`.
 
+  // The first election of a new cluster begins as soon as all founders are connected.
+  bool hastens_first_election = false;
+
   // A request fails with kTimeout after this time plus two election timeouts.
   std::chrono::milliseconds request_timeout{5000};
 

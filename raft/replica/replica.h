@@ -122,6 +122,7 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool IsBarredCandidacy(const RaftMessage& message) const;
   [[nodiscard]] bool IsOfAnotherHistory(NodeId from, const RaftMessage& message);
   void InstalledAndReset(const SnapshotMeta& meta);
+  void MaybeHastenFirstElection();
   bool ReportCongestion();  // Tells the core of congested links, and returns whether requests need one.
   void SetThrottle();
   void TickSnapshots();
@@ -170,7 +171,8 @@ class Replica final : public ReplicaEvents {
   std::uint64_t busy_tick_ = 0;   // Of the last turn that had work.
   std::optional<NodeId> leader_;  // As of the last turn.
   Term term_;                     // As of the last turn.
-  std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.
+  bool hastens_election_ = options_.hastens_first_election;  // Until the occasion has passed.
+  std::uint64_t leaderless_since_ = 0;                       // A tick; valid while leader_ is empty.
 
   std::pair<NodeId, Term> foreign_leader_;  // The last one whose log contradicted this member's.
 

@@ -17,7 +17,7 @@ from dev_test import free_base_port
 from programs import run_program
 
 
-class ClusterCommandTest(unittest.TestCase):
+class ClusterFixture(unittest.TestCase):
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn it's-")))
         self.state = self.home / ".local/state/cairn"
@@ -39,6 +39,8 @@ class ClusterCommandTest(unittest.TestCase):
                              env=self.environment, timeout=60)
         return result.stdout + (result.stderr if code else "")
 
+
+class ClusterCommandTest(ClusterFixture):
     def test_doctor_suggests_commands_for_this_directory(self):
         self.addCleanup(self.run_verb, "down", "--dir", "second")
         self.up("--dir", "second")
@@ -57,7 +59,7 @@ class ClusterCommandTest(unittest.TestCase):
         self.run_verb("kill", 2)
         self.assertIn("node 2: stopped ('cairnctl cluster restart 2'", self.run_verb("status", code=1))
         self.assertIn("not running", self.run_verb("kill", 2, code=1))
-        self.assertIn("from 1 to 3", self.run_verb("restart", 4, code=128))
+        self.assertIn("a number from 1 to 3", self.run_verb("restart", 4, code=128))
         self.run_verb("restart", 2)
         self.assertIn("stops it first", self.up("--nodes", 1, code=1))
         self.run_verb("down")
@@ -77,9 +79,68 @@ class ClusterCommandTest(unittest.TestCase):
     def test_each_data_directory_keeps_its_size(self):
         self.up("--nodes", 1, "--data", "first")
         self.run_verb("down")
-        self.assertIn(f"stays in {self.home / 'first'}", self.up("--nodes", 1))
+        self.assertIn(f"stays in {self.home / 'first'}", self.up("--data", ""))
         self.run_verb("down")
-        self.assertIn("holds a cluster of 1 nodes", self.up("--data", "first", code=1))
+        self.assertIn("holds a cluster of 1 nodes", self.up("--data", "first", "--nodes", 3, code=1))
+
+    def test_a_second_up_has_the_flags_of_the_first(self):
+        self.up("--nodes", 1, "--data", "first", "--secure", "--faults")
+        self.client("put", "k", "v")
+        self.assertIn("already running", self.run_verb("up"))
+        self.run_verb("down")
+        self.assertIn(f"https://127.0.0.1:{self.port}/ui", self.run_verb("up"))
+        self.assertEqual(self.client("get", "k"), "k\nv\n")
+        self.run_verb("slow", 1, "--disk", "1ms")
+        self.run_verb("down")
+        self.run_verb("up", "--faults=false")
+        self.assertIn("started with --faults", self.run_verb("slow", 1, "--disk", "1ms", code=1))
+
+    def cluster_id(self):
+        return json.loads(self.run_verb("status", "-w", "json"))[0]["Status"]["header"]["cluster_id"]
+
+    def test_each_cluster_has_an_id_of_its_own_and_keeps_it(self):
+        self.up("--nodes", 1)
+        first = self.cluster_id()
+        self.run_verb("down")
+        self.up("--data", "other")
+        self.assertNotEqual(self.cluster_id(), first)
+        self.run_verb("down")
+        self.up("--data", "")
+        self.assertEqual(self.cluster_id(), first)
+
+    def test_port_0_picks_ports_and_keeps_them_with_the_data(self):
+        self.run_verb("up", "--port", 0, "--nodes", 5)
+        variables = self.run_verb("env")
+        self.client("put", "k", "v")
+        self.run_verb("down")
+        self.run_verb("up", "--port", 0)
+        self.assertEqual((self.run_verb("env"), self.client("get", "k")), (variables, "k\nv\n"))
+
+    def test_the_ports_of_a_killed_node_stay_reserved(self):
+        self.up("--nodes", 1)
+        self.run_verb("kill", 1)
+        self.assertIn("in use by another local cluster", self.up("--nodes", 1, "--dir", "second", code=1))
+        self.run_verb("heal")
+        self.client("put", "k", "v")
+
+    def test_up_starts_from_a_snapshot_and_replaces_no_data(self):
+        self.up("--nodes", 1)
+        self.client("put", "k", "saved")
+        self.client("snapshot", "save", self.home / "saved.db")
+        self.client("put", "k", "later")
+        self.run_verb("down")
+        self.assertIn("which --snapshot would replace", self.up("--snapshot", "saved.db", code=1))
+        (self.home / "bad.db").write_bytes((self.home / "saved.db").read_bytes()[:-9])
+        self.assertIn("`snapshot restore` exited", self.up("--nodes", 3, "--data", "copy", "--snapshot", "bad.db", code=1))
+        # As after a SIGKILL between two nodes. The others must not found an empty cluster.
+        (self.home / "copy/node1").mkdir()
+        (self.home / "copy/restoring").touch()
+        self.assertIn("give --snapshot again", self.up(code=1))
+        self.up("--snapshot", "saved.db")
+        self.assertEqual(self.client("get", "k"), "k\nsaved\n")
+        self.run_verb("down")
+        self.up("--nodes", 1, "--data", "")
+        self.assertEqual(self.client("get", "k"), "k\nlater\n")
 
     def test_doctor_rejects_a_peer_port_and_suggests_these_commands(self):
         self.up()
@@ -108,16 +169,6 @@ class ClusterCommandTest(unittest.TestCase):
         self.assertFalse(real.exists())
         self.assertIn("unset ETCDCTL_ENDPOINTS ", self.run_verb("env"))
 
-    def test_the_proxy_of_another_cluster_is_left_running(self):
-        self.up("--regions")
-        other = self.home / "other"
-        other.mkdir()
-        for name, value in {"nodes": 3, "regions": 1, "data-dir": other, "port": self.port + 4}.items():
-            (other / name).write_text(f"{value}\n")
-        shutil.copy(self.state / "proxy.pid", other)
-        self.run_verb("down", "--dir", other)
-        self.assertIn("through the proxy", self.run_verb("status"))
-
     def test_of_several_clusters_that_start_on_one_port_at_once_only_one_does(self):
         def up(directory):
             self.addCleanup(self.run_verb, "down", "--dir", directory)
@@ -129,7 +180,7 @@ class ClusterCommandTest(unittest.TestCase):
         self.assertEqual([name for name in codes if list((self.home / name).iterdir())], [min(codes, key=codes.get)])
 
     def test_the_nodes_end_when_their_directory_is_deleted(self):
-        self.up()
+        self.up("--data", "elsewhere")
         processes = [os.pidfd_open(int(path.read_text())) for path in self.state.glob("node*/pid")]
         self.assertEqual(len(processes), 3)
         wait_for(lambda: shutil.rmtree(self.state, ignore_errors=True) or not self.state.exists(), "the directory to go")
@@ -145,7 +196,7 @@ class ClusterCommandTest(unittest.TestCase):
 
     def test_cairnd_is_found_on_path_and_its_failure_is_shown(self):
         self.program = shutil.copy(self.program, self.home)
-        self.assertIn('"cairnd": executable file not found', self.up("--nodes", 1, code=1))
+        self.assertIn("cairnd must be beside cairnctl or on PATH", self.up("--nodes", 1, code=1))
         (self.home / "bin").mkdir()
         (self.home / "bin/cairnd").symlink_to(cairnd_from_environment())
         self.environment["ETCD_LOG_LEVEL"] = "loud"

@@ -13,14 +13,15 @@ class RegionsTest(DevFixture):
         self.assertEqual(len(rows), 3 + 2, shown)
         # Both need a round trip to another member, however fast the machine is.
         self.assertGreaterEqual(min(float(latency) for row in rows for latency in row), 60, shown)
+        self.assertEqual(len(re.findall(r"region \d  leader", shown)), 2, shown)
         self.assertRegex(shown, r"(?s)region (\d)  lost.*region \1 is back, and read the value written during the outage")
-        self.assertIn("stops it first", self.dev("up", check=False))
+        self.assertIn("stops it first", self.dev("up", "--regions=false", check=False))
 
         self.dev("restart", "1")
         self.assertIn("regions: 60 ms apart", self.dev("status"))
         self.dev("down")
         # Without regions the nodes need the proxy's ports.
-        self.assertIn("hello again", self.dev("up"))
+        self.assertIn("hello again", self.dev("up", "--regions=false"))
         self.assertNotIn("regions", self.dev("status"))
 
 

@@ -72,6 +72,9 @@ class DevTest(DevFixture):
         self.assertIn("node 1: stopped", self.dev("status"))
         self.dev("restart", "1")
         self.assertEqual(self.dev("status").count("running, pid"), 3)
+        self.assertIn("is paused", self.dev("pause", "follower"))
+        self.assertIn("'./dev down && ./dev up --faults'", self.dev("slow", "1", "--link", "5ms", check=False))
+        self.dev("heal")
         self.assertTrue(self.dev("logs", "1"))
         self.assertIn("stopped", self.dev("down"))
 
@@ -85,10 +88,10 @@ class DevTest(DevFixture):
         curl = ["curl", "-fs", "--noproxy", "*", "--cacert", f"{certs}/ca.crt", f"https://127.0.0.1:{self.port}/version"]
         self.assertFalse(succeeds(*curl, timeout=30))
         run(*curl, "--cert", f"{certs}/demo.crt", "--key", f"{certs}/demo.key", timeout=30)
-        self.assertIn("stops it first", self.dev("up", check=False))
+        self.assertIn("stops it first", self.dev("up", "--secure=false", check=False))
 
         self.dev("down")
-        self.assertIn("hello again", self.dev("up", "--secure"))
+        self.assertIn("https://", self.dev("up"))
         # A member's certificate passes the handshake, but names no user.
         denied = run_program(
             ROOT / "build/release/bin/cairnctl", f"--endpoints=127.0.0.1:{self.port}", f"--cacert={certs}/ca.crt",
@@ -102,7 +105,7 @@ class DevTest(DevFixture):
             result = run_program(ROOT / "dev", "up", "--nodes", "1", "--data", f"{other}/data", code=None, cwd=ROOT, timeout=600,
                                  CAIRN_DEV_STATE=other, CAIRN_DEV_PORT=str(self.port))
             self.assertNotEqual(result.returncode, 0)
-            self.assertIn(f"port {self.port} is in use by another program", result.stderr)
+            self.assertIn(f"port {self.port} is in use by another local cluster", result.stderr)
         finally:
             shutil.rmtree(other, ignore_errors=True)
 

@@ -41,7 +41,7 @@ class ReadmeTest(unittest.TestCase):
 
         printed = []
         for line in commands():
-            line = re.sub(r"^\./dev (kill|restart|down)\b", r"cairnctl cluster \1", line)
+            line = re.sub(r"\./dev (kill|isolate|heal|status|down|run|up --faults)\b", r"cairnctl cluster \1", line)
             # The other verbs of ./dev have tests of their own, and a watch would wait for ever.
             if line.startswith(("./dev", "alias")):
                 continue
@@ -57,11 +57,13 @@ class ReadmeTest(unittest.TestCase):
             return [output for line, output in printed if words in line]
 
         self.assertEqual(outputs_of("--rev"), ["greeting\nhello\n"], "the store as it was")
+        self.assertEqual(outputs_of("$old"),
+                         ["greeting\nstill here\n", "no linearizable read\n", "no commit\n", "greeting\nfrom the majority\n"])
         self.assertRegex(*outputs_of("txn"), "^SUCCESS")
         self.assertIn("-  /packages/bash", outputs_of("cairnctl ls")[0])
         self.assertIn("-  greeting", outputs_of("cairnctl ls")[1])
         self.assertIn('"count":"1"', *outputs_of("curl"))
-        before, after = (set(re.findall(r"\b[0-9a-f]{12,16}\b", output)) for output in outputs_of("--self-managed"))
+        before, after = (set(re.findall(r"\b[0-9a-f]{12,16}\b", output)) for output in outputs_of("cluster up")[1:])
         self.assertEqual((len(after), len(after - before)), (3, 1), "one member has a new ID")
 
     def test_every_verb_in_the_readme_is_one(self):

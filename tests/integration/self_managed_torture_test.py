@@ -8,7 +8,7 @@ import unittest
 import suite
 from programs import run_program
 
-TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
+TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("scripted_torture")
 # Gives every process the cluster's secret.
 SERVER_WITH_ONE_SECRET = """#!/bin/bash
 exec "$CAIRND" "${@/%wrong-secret/join-secret}"

@@ -25,8 +25,8 @@ class TortureTest(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.directory)
         self.folder = self.directory / "run"
 
-    def torture(self, *arguments, server=CAIRND, verb="run", folder="run"):
-        return run_program(TORTURE, verb, "--server", server, "--out", self.directory / folder, *arguments, code=None,
+    def torture(self, *arguments, server=CAIRND, verb="run", folder="run", program=TORTURE):
+        return run_program(program, verb, "--server", server, "--out", self.directory / folder, *arguments, code=None,
                            timeout=400)
 
     def verdict(self):
@@ -55,7 +55,8 @@ class TortureTest(unittest.TestCase):
         for seed, fault in enumerate(faults):
             with self.subTest(fault):
                 run = self.torture("--time=1s", f"--seed={seed}", "--workload=register,serializable", "--clients=1", "--max-rate=50",
-                                   "--min-rate=1", f"--nemesis=operator-{fault}", folder=fault)
+                                   "--min-rate=1", f"--nemesis=operator-{fault}", folder=fault,
+                                   program=TORTURE.with_name("scripted_torture"))
                 self.assertEqual(run.returncode, 0, run)
                 self.assertIn(f"operator-{fault}", (self.directory / fault / "faults.jsonl").read_text())
 
@@ -72,7 +73,7 @@ class TortureTest(unittest.TestCase):
                            "--nemesis", "kill,partition")
         self.assertEqual(run.returncode, 0, run)
         self.assertIn("https://127.0.0.1:", (self.folder / "logs" / "n1.log").read_text())
-        self.assertRegex((self.folder / "summary.txt").read_text(), r"pass +access control +\d+ operations, [1-9]\d* of them denied")
+        self.assertRegex((self.folder / "summary.txt").read_text(), r"pass +access control .*\n +\d+ operations, [1-9]\d* of them denied")
 
     def test_the_auth_workload_needs_a_secure_cluster(self):
         self.assertIn("--workload auth needs --secure", self.torture("--workload", "auth").stderr)
@@ -92,7 +93,7 @@ class TortureTest(unittest.TestCase):
     def test_a_run_that_did_too_little_is_void(self):
         run = self.torture("--time", "1s", "--nodes", "1", "--nemesis", "none", "--min-rate", "1000000000")
         self.assertEqual(run.returncode, 1, run)
-        self.assertRegex(run.stdout, r"\AVOID: rate: ")
+        self.assertRegex(run.stdout, r"\AVOID: enough operations: ")
 
     def test_a_server_that_ends_by_itself_fails_the_run(self):
         # It serves for some seconds, and is gone then.

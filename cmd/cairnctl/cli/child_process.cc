@@ -73,14 +73,6 @@ absl::Status StartError(const std::string& program, const std::vector<std::strin
   return absl::UnknownError(StartErrorText(program, variables, error));
 }
 
-absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command,
-                                    const std::vector<std::string>& variables, const std::string& log) {
-  jepsen::Process child(
-      {.command = command, .log = log, .environment = variables, .mode = jepsen::ProcessMode::kDetached});
-  CAIRN_RETURN_IF_ERROR(StartChild(child));
-  return child.pid();
-}
-
 absl::StatusOr<ChildExit> RunChild(const std::vector<std::string>& command,
                                    const std::vector<std::string>& variables) {
   jepsen::Process child(

@@ -25,9 +25,4 @@ absl::Status StartError(const std::string& program, const std::vector<std::strin
 absl::StatusOr<ChildExit> RunChild(const std::vector<std::string>& command,
                                    const std::vector<std::string>& variables);
 
-// Starts `command` in a new session, so that it outlives cairnctl and its terminal. Output is appended to
-// `log`. REQUIRES: `command` is not empty.
-absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command,
-                                    const std::vector<std::string>& variables, const std::string& log);
-
 }  // namespace cairn::ctl

@@ -74,6 +74,8 @@ extern const CliCommand kRoleAddCommand, kRoleDeleteCommand, kRoleGetCommand, kR
 extern const CliCommand kCertInitCommand, kCertIssueCommand, kCertRenewCommand, kCertRevokeCommand;
 extern const CliCommand kClusterUpCommand, kClusterStatusCommand, kClusterDownCommand, kClusterEnvCommand,
     kClusterKillCommand, kClusterRestartCommand, kClusterLogsCommand, kClusterResizeCommand;
+extern const CliCommand kClusterRunCommand, kClusterPauseCommand, kClusterIsolateCommand, kClusterSlowCommand,
+    kClusterHealCommand;
 extern const CliCommand kFileHashCommand, kVersionCommand, kCompletionCommand;
 
 // The output of `cairnctl version` and `cairnctl --version`.

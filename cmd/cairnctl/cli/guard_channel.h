@@ -14,7 +14,7 @@ namespace cairn::ctl {
 struct GuardMessage {
   enum class Kind : std::uint8_t {
     // From cairnctl.
-    kVariable,  // `text` is NAME=value, for the command's environment.
+    kVariable,  // `text` is NAME=value for the command's environment, or a NAME to remove.
     kStart,
     kHeartbeat,
     kSignal,       // cairnctl has received the signal `number`.

@@ -169,7 +169,7 @@ class Guard {
     const bool has_children = Reap();
     if (!status_) return false;
     if (!has_children) return true;
-    if (was_asked_to_stop_) Terminate(options_.kill_after);
+    if (was_asked_to_stop_ || options_.ends_leftovers) Terminate(options_.kill_after);
     return !kill_at_ || Descendants().empty();
   }
 

@@ -11,6 +11,7 @@ namespace cairn::ctl {
 struct GuardOptions {
   std::vector<std::string> command = {};  // Not empty.
   bool empty_input = false;               // The command reads /dev/null instead of standard input.
+  bool ends_leftovers = false;            // Its processes are ended even if it has exited by itself.
   // The time between SIGTERM and SIGKILL.
   std::chrono::milliseconds kill_after{0};
   // The same, if cairnctl has died.

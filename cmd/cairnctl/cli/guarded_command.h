@@ -21,7 +21,7 @@ namespace cairn::ctl {
 // killed or paused. To end them is to send SIGTERM, and later SIGKILL.
 //
 // Processes that the command leaves behind when it exits by itself are let go, as a deploy script's daemon
-// must be. If a signal has killed it or asked it to stop, they are ended instead.
+// must be. If a signal has killed it or asked it to stop, or with `ends_leftovers`, they are ended instead.
 class GuardedCommand {
  public:
   // Starts only the guard. REQUIRES: the process has no other thread yet, and has not changed its signal

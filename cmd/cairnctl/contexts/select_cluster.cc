@@ -11,6 +11,7 @@
 
 #include "cmd/cairnctl/contexts/context_file.h"
 #include "cmd/cairnctl/launcher/launcher_command.h"
+#include "cmd/cairnctl/launcher/supervisor.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/config/environment.h"
 #include "raft/base/status.h"

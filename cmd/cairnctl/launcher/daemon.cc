@@ -8,24 +8,15 @@
 #include <csignal>
 #include <deque>
 #include <fstream>
-#include <system_error>
 #include <thread>
 
-#include "cmd/cairnctl/cli/child_process.h"
 #include "cmd/cairnctl/launcher/small_file.h"
 #include "raft/base/errno_text.h"
-#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
 
 constexpr std::chrono::milliseconds kDaemonPollInterval{5};
-
-// The main thread is a zombie while the others still hold the process's files.
-bool ProcessHasExited(pid_t pid) {
-  const std::string status = ReadSmallFile(fmt::format("/proc/{}/status", pid));
-  return status.empty() || (status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"));
-}
 
 // A command line reads as empty during execve() and exit(), so this waits for either to finish.
 std::string SettledCommandLine(pid_t pid) {
@@ -37,13 +28,13 @@ std::string SettledCommandLine(pid_t pid) {
   }
 }
 
-std::string SiblingOrName(const std::string& program) {
-  std::error_code error;
-  const auto sibling = std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / program;
-  return access(sibling.c_str(), X_OK) == 0 ? sibling.string() : program;
-}
-
 }  // namespace
+
+// The main thread is a zombie while the others still hold the process's files.
+bool ProcessHasExited(pid_t pid) {
+  const std::string status = ReadSmallFile(fmt::format("/proc/{}/status", pid));
+  return status.empty() || (status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"));
+}
 
 std::optional<pid_t> Daemon::RunningPid() const {
   pid_t pid = 0;
@@ -54,18 +45,9 @@ std::optional<pid_t> Daemon::RunningPid() const {
   return pid;
 }
 
-absl::StatusOr<pid_t> Daemon::Start(const std::string& program, const std::vector<std::string>& flags,
-                                    const std::vector<std::string>& variables) const {
-  std::vector<std::string> command = {SiblingOrName(program)};
-  command.insert(command.end(), identity.begin(), identity.end());
-  command.insert(command.end(), flags.begin(), flags.end());
-  CAIRN_RETURN_IF_ERROR(EnsureDirectory(log.parent_path()));
-  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, StartDetached(command, variables, log.string()));
-  if (absl::Status written = WriteSmallFile(pid_file, std::to_string(pid)); !written.ok()) {
-    kill(pid, SIGKILL);  // No later command could find it.
-    return written;
-  }
-  return pid;
+bool Daemon::IsPaused() const {
+  const std::optional<pid_t> pid = RunningPid();
+  return pid && ReadSmallFile(fmt::format("/proc/{}/status", *pid)).contains("\nState:\tT");
 }
 
 absl::Status Daemon::Signal(int signal) const {

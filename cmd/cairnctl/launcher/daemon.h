@@ -1,7 +1,6 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <absl/status/statusor.h>
 #include <sys/types.h>
 
 #include <chrono>
@@ -12,7 +11,10 @@
 
 namespace cairn::ctl {
 
-// A process that outlives cairnctl and is found again by its pid file.
+// Whether the process has ended with all of its threads, so that its ports and file locks are free.
+bool ProcessHasExited(pid_t pid);
+
+// A node's process, as any command finds it by its pid file.
 struct Daemon {
   std::filesystem::path pid_file;
   std::filesystem::path log;
@@ -20,9 +22,7 @@ struct Daemon {
   std::vector<std::string> identity;
 
   std::optional<pid_t> RunningPid() const;
-  // Looks for `program` beside cairnctl, then on PATH. `flags` follow the identity.
-  absl::StatusOr<pid_t> Start(const std::string& program, const std::vector<std::string>& flags,
-                              const std::vector<std::string>& variables = {}) const;
+  [[nodiscard]] bool IsPaused() const;
   // Does nothing if it is not running.
   absl::Status Signal(int signal) const;
   // Whether it has exited in time. If so, its ports and file locks are free.

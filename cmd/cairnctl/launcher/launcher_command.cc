@@ -7,11 +7,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstdlib>
+#include <ranges>
 #include <system_error>
 
+#include "jepsen/cluster/clients.h"
+#include "kv/client/server_error.h"
 #include "kv/config/environment.h"
 #include "kv/model/text.h"
 #include "raft/base/errno_text.h"
@@ -20,22 +21,8 @@
 namespace cairn::ctl {
 namespace {
 
-// Name fragments of the environment variables that only tune a member.
-constexpr std::array kInheritedSettings = {"_LOG_LEVEL",           "_LOG_FORMAT",   "_ENABLE_PPROF",
-                                           "_DISTRIBUTED_TRACING", "_WARNING_",     "_HEARTBEAT_INTERVAL",
-                                           "_ELECTION_TIMEOUT",    "_MEMORY_LIMIT", "_QUOTA_BACKEND_BYTES",
-                                           "_AUTO_COMPACTION_",    "_MAX_"};
-
-// Any other setting may name the files or addresses of a real member, so local nodes must not inherit it.
-void UnsetMemberSettings() {
-  for (const auto& variable : kv::ReadEnvironment()) {
-    const std::string& name = variable.first;
-    if (!name.starts_with("ETCD_") && !name.starts_with("CAIRN_")) continue;
-    const auto matches = [&](const char* part) { return name.contains(part); };
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread has started yet.
-    if (std::ranges::none_of(kInheritedSettings, matches)) unsetenv(name.c_str());
-  }
-}
+constexpr std::chrono::seconds kLeaderTimeout{10};
+constexpr std::chrono::milliseconds kStatusTimeout{1000};
 
 }  // namespace
 
@@ -57,22 +44,24 @@ absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
 
 void LauncherFlags::AddTo(FlagSet& flags) {
   flags
-      .Add("dir", &directory, "the cluster's directory; empty: $XDG_STATE_HOME/cairn or ~/.local/state/cairn")
-      .Add("port", &port, "client port of node 1; 0: as at the last start, or 2379")
+      .Add("dir", &directory,
+           "the cluster's directory; empty: $CAIRNCTL_CLUSTER_DIR, $XDG_STATE_HOME/cairn or "
+           "~/.local/state/cairn")
+      .Add("port", &port, "client port of node 1; 0: free ports; not given: as at the last start, or 2379")
       .Add("invoked-as", &invoked_as, "for wrapper scripts: the command that hints name");
 }
 
 absl::Status ClusterLauncher::Run(const Usage& usage,
                                   absl::FunctionRef<absl::Status(ClusterLauncher&)> action) {
-  UnsetMemberSettings();
   if (usage.arguments.empty() && !arguments_.empty()) {
     return BadArguments(fmt::format("{} takes no arguments", usage.path));
   }
   if (MakePrinter({.format = context_.options().format}) == nullptr) {
     return BadFeature("unsupported output format");
   }
-  CAIRN_ASSIGN_OR_RETURN(
-      directory_, flags_.directory.empty() ? DefaultClusterDirectory() : ResolvedPath(flags_.directory));
+  const std::string named =
+      flags_.directory.empty() ? kv::Getenv(kClusterDirectoryVariable).value_or("") : flags_.directory;
+  CAIRN_ASSIGN_OR_RETURN(directory_, named.empty() ? DefaultClusterDirectory() : ResolvedPath(named));
   CAIRN_RETURN_IF_ERROR(action(*this));
   return printed_;
 }
@@ -84,7 +73,7 @@ absl::Status ClusterLauncher::LockDirectory() {
 }
 
 absl::StatusOr<std::optional<ClusterLayout>> ClusterLauncher::StoredLayout() const {
-  return ClusterLayout::Load(directory_, PortOr(ClusterLayout().port));
+  return ClusterLayout::Load(directory_, flags_.port != 0 ? flags_.port : ClusterLayout().port);
 }
 
 absl::StatusOr<LaunchedCluster> ClusterLauncher::StoredCluster() {
@@ -100,10 +89,53 @@ LaunchedCluster ClusterLauncher::ClusterOf(const ClusterLayout& layout) {
 
 absl::StatusOr<int> ClusterLauncher::NodeArgument(const LaunchedCluster& cluster) const {
   const std::int64_t nodes = cluster.layout().nodes;
-  int node = 0;
-  if (arguments_.size() == 1 && absl::SimpleAtoi(arguments_[0], &node) && node >= 1 && node <= nodes)
-    return node;
-  return BadArguments(fmt::format("which node? a number from 1 to {}", nodes));
+  const std::string word = arguments_.size() == 1 ? arguments_[0] : "";
+  if (int node = 0; absl::SimpleAtoi(word, &node) && node >= 1 && node <= nodes) return node;
+  if (word != "leader" && word != "follower")
+    return BadArguments(fmt::format("which node? leader, follower, or a number from 1 to {}", nodes));
+  CAIRN_ASSIGN_OR_RETURN(const auto states, cluster.States());
+  CAIRN_ASSIGN_OR_RETURN(const int leader, FindLeader(cluster, states));
+  if (word == "leader") return leader;
+  for (const auto& [node, state] : states) {
+    if (node != leader && state.takes_part()) return node;
+  }
+  return absl::FailedPreconditionError("no node follows the leader");
+}
+
+// A leader that was isolated a moment ago still claims to lead, so only the nodes that take part count.
+absl::StatusOr<int> ClusterLauncher::FindLeader(const LaunchedCluster& cluster,
+                                                const std::map<int, NodeState>& states) const {
+  const auto count = std::ranges::count_if(states | std::views::values, &NodeState::takes_part);
+  if (count * 2 <= std::ssize(states)) {
+    return absl::FailedPreconditionError(
+        fmt::format("there is no leader, because only {} of {} nodes run and reach their peers; name the "
+                    "node by its number",
+                    count, states.size()));
+  }
+  CommandContext local(OptionsFor(cluster, states | std::views::keys | std::ranges::to<std::vector>()));
+  CAIRN_RETURN_IF_ERROR(local.PrepareClient());
+  absl::Status denied;
+  const auto status_of = [&](std::size_t index) -> absl::StatusOr<pb::StatusResponse> {
+    if (!states.at(static_cast<int>(index) + 1).takes_part()) return absl::UnavailableError("it has a fault");
+    auto status = local.client().maintenance().Status(index, {.timeout = kStatusTimeout});
+    if (IsError(status.status(), kv::client::ServerError::kUserEmpty)) denied = status.status();
+    return status;
+  };
+  for (std::size_t index = 0; index < states.size(); ++index) status_of(index).IgnoreError();
+  CAIRN_RETURN_IF_ERROR(Annotate(denied, "finding the leader needs --user"));
+  CAIRN_ASSIGN_OR_RETURN(const std::size_t index,
+                         jepsen::FindAgreedLeader(states.size(), status_of, kLeaderTimeout));
+  return static_cast<int>(index) + 1;
+}
+
+GlobalOptions ClusterLauncher::OptionsFor(const LaunchedCluster& cluster,
+                                          const std::vector<int>& nodes) const {
+  GlobalOptions options = cluster.ClientOptions(nodes);
+  if (!context_.options().user.empty() && cluster.NeedsPassword()) {
+    options.user = context_.options().user;
+    options.password = context_.options().password;
+  }
+  return options;
 }
 
 bool ClusterLauncher::prints_text() const {
@@ -120,14 +152,11 @@ void ClusterLauncher::PrintMessage(const std::string& line) {
 }
 
 void ClusterLauncher::ShowEndpointStatus(const LaunchedCluster& cluster) {
-  const std::vector<int> running = cluster.RunningNodes();
-  if (running.empty() || !printed_.ok()) return;
-  GlobalOptions options = cluster.ClientOptions(running);
+  std::vector<int> nodes = cluster.RunningNodes();
+  std::erase_if(nodes, [&](int node) { return cluster.layout().Node(node).IsPaused(); });
+  if (nodes.empty() || !printed_.ok()) return;
+  GlobalOptions options = OptionsFor(cluster, nodes);
   options.format = prints_text() ? "table" : context_.options().format;
-  if (!context_.options().user.empty() && cluster.NeedsPassword()) {
-    options.user = context_.options().user;
-    options.password = context_.options().password;
-  }
   CommandContext local(options);
   FlagSet defaults;
   printed_ = local.Report(kEndpointStatusCommand.bind(defaults)(local, {}));

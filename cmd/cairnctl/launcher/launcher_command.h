@@ -17,6 +17,9 @@
 
 namespace cairn::ctl {
 
+// Names the directory of the cluster commands without --dir. `cluster run` sets it for its command.
+inline constexpr char kClusterDirectoryVariable[] = "CAIRNCTL_CLUSTER_DIR";
+
 struct LauncherFlags {
   std::string directory;
   std::int64_t port = 0;
@@ -42,6 +45,7 @@ class ClusterLauncher {
   absl::StatusOr<std::optional<ClusterLayout>> StoredLayout() const;
   absl::StatusOr<LaunchedCluster> StoredCluster();  // NotFound if none was started.
   LaunchedCluster ClusterOf(const ClusterLayout& layout);
+  // The node that the only argument names. `leader` and `follower` wait for an election.
   absl::StatusOr<int> NodeArgument(const LaunchedCluster& cluster) const;
 
   // A failed write sets the exit code, but does not leave a cluster half started.
@@ -53,11 +57,15 @@ class ClusterLauncher {
   std::string Hint(std::string_view verb) const;
 
   const std::filesystem::path& directory() const { return directory_; }
-  std::int64_t PortOr(std::int64_t fallback) const { return flags_.port != 0 ? flags_.port : fallback; }
+  [[nodiscard]] const Arguments& arguments() const { return arguments_; }
   bool wrapped() const { return !flags_.invoked_as.empty(); }
 
  private:
   bool prints_text() const;
+  [[nodiscard]] absl::StatusOr<int> FindLeader(const LaunchedCluster& cluster,
+                                               const std::map<int, NodeState>& states) const;
+  // Has the user's login if the cluster needs one.
+  [[nodiscard]] GlobalOptions OptionsFor(const LaunchedCluster& cluster, const std::vector<int>& nodes) const;
 
   CommandContext& context_;
   const Arguments& arguments_;
@@ -66,6 +74,18 @@ class ClusterLauncher {
   UniqueFd lock_;
   absl::Status printed_;  // The first failure to print, which is already reported.
 };
+
+template <const Usage& kUsage, auto kAction>
+absl::Status RunWithLauncher(CommandContext& context, const Arguments& arguments,
+                             const LauncherFlags& flags) {
+  return ClusterLauncher(context, arguments, flags).Run(kUsage, kAction);
+}
+
+// A command that has only the launcher's flags.
+template <const Usage& kUsage, auto kAction>
+constexpr CliCommand LauncherCommand() {
+  return {kUsage, WithFlags<LauncherFlags, RunWithLauncher<kUsage, kAction>>};
+}
 
 // Absolute, without symbolic links and without a final slash. The path need not exist.
 absl::StatusOr<std::filesystem::path> ResolvedPath(const std::filesystem::path& path);

@@ -1,4 +1,4 @@
-#include "jepsen/nemesis/managed/membership_rules.h"
+#include "jepsen/nemesis/membership_rules.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/nemesis/managed/membership_observer.h"
+#include "jepsen/nemesis/membership_observer.h"
 
 #include <fmt/format.h>
 

@@ -2,11 +2,11 @@
 #include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 
-#include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
-#include "jepsen/nemesis/operator/operator_fault.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
+#include "tests/jepsen/scripted/operator_fault.h"
+#include "tests/jepsen/scripted/scripted_faults.h"
 
 namespace cairn::jepsen {
 namespace {

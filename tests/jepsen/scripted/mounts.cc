@@ -7,11 +7,11 @@
 #include <cstdio>
 
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
-#include "jepsen/nemesis/operator/operator_fault.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "tests/jepsen/scripted/operator_fault.h"
+#include "tests/jepsen/scripted/scripted_faults.h"
 
 namespace cairn::jepsen {
 namespace {

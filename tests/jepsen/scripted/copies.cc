@@ -5,11 +5,11 @@
 
 #include "jepsen/cluster/cairnctl.h"
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
-#include "jepsen/nemesis/operator/operator_fault.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
+#include "tests/jepsen/scripted/operator_fault.h"
+#include "tests/jepsen/scripted/scripted_faults.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -1,4 +1,4 @@
-#include "jepsen/cluster/outsider.h"
+#include "tests/jepsen/scripted/outsider.h"
 
 #include <fmt/format.h>
 

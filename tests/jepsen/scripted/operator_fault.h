@@ -15,8 +15,8 @@
 
 #include "jepsen/cluster/cluster.h"
 #include "jepsen/cluster/node.h"
-#include "jepsen/cluster/outsider.h"
-#include "jepsen/nemesis/managed/membership_observer.h"
+#include "jepsen/nemesis/membership_observer.h"
+#include "tests/jepsen/scripted/outsider.h"
 
 namespace cairn::jepsen {
 

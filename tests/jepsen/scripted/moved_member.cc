@@ -10,11 +10,11 @@
 
 #include "jepsen/cluster/ports.h"
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/nemesis.h"
-#include "jepsen/nemesis/operator/operator_fault.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"
+#include "tests/jepsen/scripted/operator_fault.h"
+#include "tests/jepsen/scripted/scripted_faults.h"
 
 namespace cairn::jepsen {
 namespace {

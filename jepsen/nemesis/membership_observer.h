@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "jepsen/cluster/server_log.h"
-#include "jepsen/nemesis/managed/membership_rules.h"
+#include "jepsen/nemesis/membership_rules.h"
 #include "jepsen/nemesis/nemesis.h"
 
 namespace cairn::jepsen {

@@ -1,4 +1,4 @@
-#include "jepsen/nemesis/operator/operator_fault.h"
+#include "tests/jepsen/scripted/operator_fault.h"
 
 #include <fmt/format.h>
 
