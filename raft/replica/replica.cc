@@ -155,7 +155,7 @@ void Replica::Tick() {
   if (!failure_.ok()) return;
   ++tick_;
   core_.Tick();
-  if (hastens_election_) MaybeHastenFirstElection();
+  if (hasty_ticks_ > 0) MaybeHastenFirstElection();
   transfer_.TimeCommit(log_end_, tick_);
   transfer_.CheckDisk(log_.waits_since(), tick_);
   if (!ReportCongestion() || tick_ % kCongestedTimeoutFactor == 0)
@@ -171,17 +171,16 @@ void Replica::Tick() {
   ReleaseLog();
 }
 
-// There is no leader to wait for. The wait also gives a founder that has data the time to object, so it ends
-// only once all have completed a handshake. One member campaigns, so that the votes do not split.
+// A new cluster has no leader to wait for. The wait also gives a founder that has data the time to object,
+// so it is cut short only once all have completed a handshake. One member campaigns, so that the votes do not
+// split. It does so for several ticks, since a stream that has just been made may drop a message.
 void Replica::MaybeHastenFirstElection() {
   const std::vector<NodeId> founders = core_.config().All();
-  hastens_election_ = core_.term() == Term{} && !founders.empty() && std::ranges::min(founders) == self_;
+  if (core_.term() != Term{} || founders.empty() || std::ranges::min(founders) != self_) hasty_ticks_ = 0;
   const auto is_present = [this](NodeId id) { return id == self_ || ports_.peers.LinkTo(id).connected; };
-  if (!hastens_election_ || !std::ranges::all_of(founders, is_present)) return;
-  hastens_election_ = false;
-  for (std::uint64_t tick = 0; tick < 2 * election_ticks_ && core_.status().role == RoleName::kFollower;
-       ++tick)
-    core_.Tick();
+  if (hasty_ticks_ == 0 || !std::ranges::all_of(founders, is_present)) return;
+  --hasty_ticks_;
+  for (std::uint64_t tick = 0; tick < election_ticks_ && core_.term() == Term{}; ++tick) core_.Tick();
 }
 
 bool Replica::ReportCongestion() {

@@ -171,8 +171,9 @@ class Replica final : public ReplicaEvents {
   std::uint64_t busy_tick_ = 0;   // Of the last turn that had work.
   std::optional<NodeId> leader_;  // As of the last turn.
   Term term_;                     // As of the last turn.
-  bool hastens_election_ = options_.hastens_first_election;  // Until the occasion has passed.
-  std::uint64_t leaderless_since_ = 0;                       // A tick; valid while leader_ is empty.
+  // So many more ticks may each count as an election timeout; see MaybeHastenFirstElection().
+  std::uint64_t hasty_ticks_ = options_.hastens_first_election ? election_ticks_ : 0;
+  std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.
 
   std::pair<NodeId, Term> foreign_leader_;  // The last one whose log contradicted this member's.
 

@@ -134,7 +134,7 @@ class FaultsTest(UserFixture):
 
     def test_an_isolated_leader_neither_commits_nor_serves_a_linearizable_read(self):
         # It goes on leading for this long, so the first requests meet a leader that does not know yet.
-        self.environment["CAIRN_ELECTION_TIMEOUT"] = "2000"
+        self.environment["ETCD_ELECTION_TIMEOUT"] = "2000"
         self.up("--faults")
         self.at(1, "put", "k", "old")
         leader, = filter(self.leads, (1, 2, 3))

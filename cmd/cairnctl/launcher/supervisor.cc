@@ -184,7 +184,7 @@ class Supervisor {
     std::vector<std::string> variables = {"CAIRN_CLUSTER_DIR=" + layout_.directory.string()};
     // Filling the usual log segments and reserve would take longer than most tests.
     if (is_throwaway_)
-      variables.append_range(std::array{"CAIRN_TEST_SEGMENT_KIB=1024", "CAIRN_DISK_RESERVE_BYTES=0"});
+      variables.append_range(std::array{"CAIRN_TEST_SEGMENT_KIB=1024", "ETCD_DISK_RESERVE_BYTES=0"});
     variables.append_range(start.environment());
     node.set_environment(std::move(variables));
     node.program().server = start.program();

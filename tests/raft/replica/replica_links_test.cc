@@ -1,4 +1,4 @@
-// What a replica does while its links are congested.
+// What a replica does by the state of its links.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -126,6 +126,29 @@ TEST(ReplicaLinks, HeartbeatsDoNotWidenAFullWindowOnACongestedLink) {
   node.peers.links.clear();
   ExchangeHeartbeats(node);
   EXPECT_EQ(EntriesSentTo(node, kPeer), 3U);
+}
+
+TEST(ReplicaLinks, TheFirstFounderCampaignsOnceAllAreConnected) {
+  ReplicaOptions options = OneReplica::SmallOptions();
+  options.hastens_first_election = true;
+  OneReplica node(options);
+  node.peers.links[kPeer].connected = true;
+  node.Tick(2);
+  EXPECT_THAT(node.Sent<VoteRequest>(kPeer), testing::IsEmpty());
+  node.peers.links[kOther].connected = true;
+  node.Tick(2);
+  EXPECT_THAT(node.Sent<VoteRequest>(kPeer), testing::Not(testing::IsEmpty()));
+  EXPECT_EQ(node.term(), Term{}) << "it only asks for pre-votes";
+}
+
+TEST(ReplicaLinks, AMemberThatHasHadALeaderWaitsForItsTimeout) {
+  ReplicaOptions options = OneReplica::SmallOptions();
+  options.hastens_first_election = true;
+  OneReplica node(options);
+  node.Follow(Term{1});
+  for (const NodeId peer : {kPeer, kOther}) node.peers.links[peer].connected = true;
+  node.Tick(options.core.election_ticks - 1);
+  EXPECT_THAT(node.Sent<VoteRequest>(kPeer), testing::IsEmpty());
 }
 
 }  // namespace
