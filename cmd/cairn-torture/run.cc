@@ -153,6 +153,7 @@ int Run(int argc, char** argv) {
   return ParseAndRun(app, argc, argv, options, [&] {
     options.time = std::chrono::seconds(seconds);
     if (options.user_command.empty()) return;
+    options.fixed_sizes = true;  // The drawn ones suit only the small values of the workloads.
     if (app.count("--time") == 0) options.time = jepsen::kNoTimeLimit;
     if (app.count("--workload") == 0) options.workloads.clear();
   });

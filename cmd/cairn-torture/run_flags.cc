@@ -15,6 +15,7 @@
 
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/cluster/interrupt.h"
+#include "jepsen/cluster/small_disk.h"
 #include "jepsen/history/printable.h"
 #include "jepsen/run/run.h"
 #include "kv/model/text.h"
@@ -80,6 +81,7 @@ int RunAndPrint(const jepsen::RunOptions& options) {
     fmt::print(stderr, "Error: with a command, --archive needs --time\n");
     return kUndecided;
   }
+  jepsen::KeepMountsPrivate();
   jepsen::InterruptOnSignals();
   fmt::print(stderr, "{}\n", options.command);
   const absl::StatusOr<jepsen::RunResult> result = jepsen::Run(options);

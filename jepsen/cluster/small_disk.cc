@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sched.h>
 #include <sys/mount.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -21,6 +22,10 @@ constexpr std::uint64_t kStep = 16 << 20;
 std::string BallastOf(const std::string& directory) { return directory + "/ballast"; }
 
 }  // namespace
+
+void KeepMountsPrivate() {
+  if (unshare(CLONE_NEWNS) == 0) mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr);
+}
 
 absl::StatusOr<std::unique_ptr<SmallDisk>> SmallDisk::Mount(const std::string& directory,
                                                             std::uint64_t mebibytes) {

@@ -9,6 +9,10 @@
 
 namespace cairn::jepsen {
 
+// Makes later mounts end with this process and its children, even after SIGKILL. Does nothing without the
+// permission to mount. REQUIRES: no other thread runs yet.
+void KeepMountsPrivate();
+
 // A size-limited tmpfs that can be filled without affecting the host. Like a disk, it keeps its content when
 // a process is killed.
 class SmallDisk {

@@ -17,18 +17,11 @@ bool NeedsHealthyCluster(Layer layer) {
 }
 
 FaultDeck::FaultDeck(std::vector<const NemesisKind*> kinds, const Options& options, Rng& rng)
-    : kinds_(std::move(kinds)), options_(options), rng_(rng) {
-  Refill();
+    : kinds_(std::move(kinds)), options_(options), rng_(rng), left_(kinds_) {
   if (!options.opens_at_leader) return;
   const auto first = std::ranges::stable_partition(left_, std::logical_not(), &NemesisKind::at_leader);
   opening_.assign_range(first);
   left_.erase(first.begin(), first.end());
-}
-
-// std::shuffle would tie the schedule of a seed to one standard library.
-void FaultDeck::Refill() {
-  left_ = kinds_;
-  for (std::size_t i = left_.size(); i > 1; --i) std::swap(left_[i - 1], left_[rng_.Below(i)]);
 }
 
 bool FaultDeck::CanOverlap(Layer a, Layer b) const {
@@ -39,18 +32,18 @@ bool FaultDeck::CanOverlap(Layer a, Layer b) const {
 
 FaultDeck::Round FaultDeck::Draw() {
   if (is_opening()) {
-    Round round{.kinds = {opening_.back()}, .at_leader = true};
-    opening_.pop_back();
-    return round;
+    const NemesisKind* const kind = opening_[rng_.Below(opening_.size())];
+    std::erase(opening_, kind);
+    return {.kinds = {kind}, .at_leader = true};
   }
   std::vector<const NemesisKind*> drawn;
   while (!kinds_.empty() && (drawn.empty() || (drawn.size() < 3 && rng_.Chance(1, 2)))) {
-    if (left_.empty()) Refill();
-    const NemesisKind* const kind = left_.back();
+    if (left_.empty()) left_ = kinds_;
+    const NemesisKind* const kind = left_[rng_.Below(left_.size())];
     const bool fits = std::ranges::all_of(
         drawn, [&](const NemesisKind* other) { return CanOverlap(other->layer, kind->layer); });
     if (!fits) break;
-    left_.pop_back();
+    std::erase(left_, kind);
     // Faults end in reverse order, so the first one begins and ends without the others.
     drawn.insert(NeedsHealthyCluster(kind->layer) ? drawn.begin() : drawn.end(), kind);
   }

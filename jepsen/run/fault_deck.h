@@ -31,14 +31,12 @@ class FaultDeck {
 
  private:
   [[nodiscard]] bool CanOverlap(Layer a, Layer b) const;
-  void Refill();
 
   const std::vector<const NemesisKind*> kinds_;
   const Options options_;
   Rng& rng_;
-  // Both are drawn from the back.
   std::vector<const NemesisKind*> opening_;
-  std::vector<const NemesisKind*> left_;
+  std::vector<const NemesisKind*> left_;  // Those that have not had their turn.
 };
 
 }  // namespace cairn::jepsen

@@ -79,6 +79,7 @@ absl::Status FaultSchedule::Run(std::chrono::seconds time) {
                                     std::ranges::any_of(parts_.workloads, &Workload::NeedsMoreTime))) {
     ShowActiveFaults();
     if (std::ranges::all_of(parts_.workloads, &Workload::WantsFaults)) {
+      CAIRN_RETURN_IF_ERROR(Rest());
       CAIRN_RETURN_IF_ERROR(RunRound(deck.Draw()));
     } else {
       CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(50)));
@@ -86,14 +87,17 @@ absl::Status FaultSchedule::Run(std::chrono::seconds time) {
   }
   for (const Selection::Request& request : selection_.requests) {
     for (int attempt = 0;
-         attempt < kMaxOvertimeAttempts && !parts_.is_cut_short() && !IsMet(request, parts_.log); ++attempt)
+         attempt < kMaxOvertimeAttempts && !parts_.is_cut_short() && !IsMet(request, parts_.log); ++attempt) {
+      CAIRN_RETURN_IF_ERROR(Rest());
       CAIRN_RETURN_IF_ERROR(RunRound({.kinds = {request.kinds[rng_.Below(request.kinds.size())]}}));
+    }
   }
   return absl::OkStatus();
 }
 
+absl::Status FaultSchedule::Rest() { return MonitorFor(milliseconds(rng_.Between(200, 2000))); }
+
 absl::Status FaultSchedule::RunRound(const FaultDeck::Round& round) {
-  CAIRN_RETURN_IF_ERROR(MonitorFor(milliseconds(rng_.Between(200, 2000))));
   absl::Status status;
   for (const NemesisKind* kind : round.kinds) {
     if (parts_.is_cut_short()) break;

@@ -90,6 +90,7 @@ class FaultSchedule {
     Nanoseconds start = 0;
   };
 
+  absl::Status Rest();  // The time without faults before a round.
   absl::Status RunRound(const FaultDeck::Round& round);
   absl::Status Begin(const NemesisKind& kind, bool at_leader);
   absl::Status End(Fault& fault);

@@ -50,6 +50,12 @@ class TortureTest(unittest.TestCase):
             self.assertEqual(run.returncode, 0, run)
             self.assertIn(nemesis, (self.directory / nemesis / "faults.jsonl").read_text())
 
+    def test_both_kinds_of_split_history_are_survived_also_after_a_recovery(self):
+        run = self.torture("--time=60s", "--seed=2", "--workload=register", "--max-rate=50", "--min-rate=1", "--nemesis=disaster-split")
+        self.assertEqual(run.returncode, 0, run)
+        for kind in ("empty disks", "older copies"):
+            self.assertIn(kind, (self.folder / "faults.jsonl").read_text())
+
     def test_mistakes_of_an_operator_are_survived(self):
         faults = ("late-mount", "overmount", "copy", "restore", "setting", "remove", "replace", "force", "unreachable", "move")
         for seed, fault in enumerate(faults):

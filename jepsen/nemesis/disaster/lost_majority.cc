@@ -1,3 +1,4 @@
+#include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -177,23 +178,56 @@ class SplitHistory final : public LostMajority {
     }
     std::vector<ServerLog> logs = cluster.FollowLogs();
     CAIRN_RETURN_IF_ERROR(FoundSecondHistory(cluster, casualties.lost));
-    cluster.network().Heal();
-    CAIRN_RETURN_IF_ERROR(cluster.StartAll());
-    CAIRN_ASSIGN_OR_RETURN(const std::uint64_t first,
-                           CheckSide(cluster, casualties.survivors, /*markers=*/0));
-    CAIRN_ASSIGN_OR_RETURN(const std::uint64_t second, CheckSide(cluster, casualties.lost, /*markers=*/1));
-    for (const std::size_t node : {casualties.survivors.front(), casualties.lost.front()}) {
-      // After an earlier recovery, the flags no longer yield the survivors' cluster ID.
-      CAIRN_RETURN_IF_ERROR(
-          AwaitLine(cluster, node, logs[node], first == second ? ReportsSplitHistory : ReportsOtherCluster));
-      if (first == second) CAIRN_RETURN_IF_ERROR(AwaitFinding(cluster, node));
-    }
-    CAIRN_RETURN_IF_ERROR(cluster.RunFor(std::chrono::milliseconds(rng.Between(500, 3000))));
-    CAIRN_RETURN_IF_ERROR(CheckSide(cluster, casualties.survivors, /*markers=*/0).status());
-    CAIRN_RETURN_IF_ERROR(CheckSide(cluster, casualties.lost, /*markers=*/1).status());
+    const std::chrono::milliseconds time(rng.Between(500, 3000));
+    CAIRN_RETURN_IF_ERROR(old_copies_ ? MeetCopies(cluster, casualties, logs, time)
+                                      : MeetFounders(cluster, casualties, logs, time));
+    CAIRN_RETURN_IF_ERROR(CheckSide(cluster, casualties.survivors, /*markers=*/0));
     return FaultAt(casualties.lost,
                    fmt::format("started on {} while the rest was {}",
                                old_copies_ ? "older copies" : "empty disks", crashed ? "down" : "isolated"));
+  }
+
+  // Members that have just founded a cluster on empty disks stop when a survivor calls, and say why. Those
+  // that cannot tell their own cluster from the caller's go on, and report that.
+  static absl::Status MeetFounders(TortureCluster& cluster, const Casualties& casualties,
+                                   std::vector<ServerLog>& logs, std::chrono::milliseconds time) {
+    for (const std::size_t node : casualties.lost) cluster.node(node).set_may_exit(true);
+    const absl::Cleanup end = [&] {
+      cluster.Kill(casualties.lost);
+      for (const std::size_t node : casualties.lost) cluster.node(node).set_may_exit(false);
+    };
+    cluster.network().Heal();
+    for (const std::size_t node : casualties.survivors) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
+    for (const std::size_t node : casualties.lost) {
+      CAIRN_RETURN_IF_ERROR(AwaitLine(cluster, node, logs[node], [](std::string_view line) {
+        return line.contains("has founded another beside it") || ReportsSplitHistory(line) ||
+               ReportsOtherCluster(line);
+      }));
+    }
+    CAIRN_RETURN_IF_ERROR(cluster.RunFor(time));
+    for (const std::size_t node : casualties.lost) {
+      if (const std::optional<ExitStatus>& exit = cluster.node(node).last_exit();
+          exit && !exit->ExitedWith(1))
+        return absl::InternalError(fmt::format("n{} met a survivor and {}", node + 1, exit->description()));
+      if (const auto marker = ReadMarker(cluster, node); marker.ok() && marker->kvs().empty())
+        return absl::DataLossError(fmt::format("n{} has taken the data of the other history", node + 1));
+    }
+    return absl::OkStatus();
+  }
+
+  // Both sides go on, and report the split.
+  static absl::Status MeetCopies(TortureCluster& cluster, const Casualties& casualties,
+                                 std::vector<ServerLog>& logs, std::chrono::milliseconds time) {
+    cluster.network().Heal();
+    CAIRN_RETURN_IF_ERROR(cluster.StartAll());
+    CAIRN_RETURN_IF_ERROR(CheckSide(cluster, casualties.survivors, /*markers=*/0));
+    CAIRN_RETURN_IF_ERROR(CheckSide(cluster, casualties.lost, /*markers=*/1));
+    for (const std::size_t node : {casualties.survivors.front(), casualties.lost.front()}) {
+      CAIRN_RETURN_IF_ERROR(AwaitLine(cluster, node, logs[node], ReportsSplitHistory));
+      CAIRN_RETURN_IF_ERROR(AwaitFinding(cluster, node));
+    }
+    CAIRN_RETURN_IF_ERROR(cluster.RunFor(time));
+    return CheckSide(cluster, casualties.lost, /*markers=*/1);
   }
 
   static absl::Status StartOnCopies(TortureCluster& cluster, const std::vector<std::size_t>& nodes) {
@@ -235,16 +269,14 @@ class SplitHistory final : public LostMajority {
     });
   }
 
-  // Returns the side's cluster ID.
-  static absl::StatusOr<std::uint64_t> CheckSide(TortureCluster& cluster,
-                                                 const std::vector<std::size_t>& nodes, int markers) {
-    pb::RangeResponse marker;
+  static absl::Status CheckSide(TortureCluster& cluster, const std::vector<std::size_t>& nodes, int markers) {
     for (const std::size_t node : nodes) {
-      CAIRN_ASSIGN_OR_RETURN(marker, cluster.RetryForValue([&] { return ReadMarker(cluster, node); }));
+      CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse marker,
+                             cluster.RetryForValue([&] { return ReadMarker(cluster, node); }));
       if (marker.kvs_size() != markers)
         return absl::DataLossError(fmt::format("n{} has taken the data of the other history", node + 1));
     }
-    return marker.header().cluster_id();
+    return absl::OkStatus();
   }
 
   bool old_copies_ = false;
