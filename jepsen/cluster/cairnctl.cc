@@ -26,7 +26,8 @@ Cairnctl::Cairnctl(TortureCluster& cluster, std::size_t node) : Cairnctl(cluster
   const ClusterOptions& options = cluster.options();
   process_.environment = ClientVariables(
       cluster.node(node).client_url(),
-      options.secure ? RootCertificateIn(options.directory + "/certs") : kv::client::TlsOptions());
+      options.secure ? RootCertificateIn(options.directory + "/certs") : kv::client::TlsOptions(),
+      options.directory);
 }
 
 ProcessOptions Cairnctl::With(const std::vector<std::string>& arguments) const {

@@ -10,10 +10,11 @@
 namespace cairn::jepsen {
 
 std::vector<std::string> ClientVariables(const std::string& endpoints, const kv::client::TlsOptions& tls,
-                                         const std::string& login) {
+                                         const std::string& directory, const std::string& login) {
   // A context that is in use would contradict the endpoints.
-  std::vector<std::string> variables = {"CAIRNCTL_CONTEXT", "CAIRNCTL_CONTEXTS_FILE=/dev/null",
-                                        "ETCDCTL_API=3"};
+  std::vector<std::string> variables = {
+      "CAIRNCTL_CONTEXT", "CAIRNCTL_CONTEXTS_FILE=" + directory + "/contexts.yaml", "ETCDCTL_API=3",
+      fmt::format("{}={}", kClusterDirectoryVariable, directory)};
   const std::map<std::string_view, std::string> values = {
       {"ENDPOINTS", endpoints}, {"CACERT", tls.ca_file}, {"CERT", tls.cert_file}, {"KEY", tls.key_file},
       {"USER", login},          {"PASSWORD", ""},        {"AUTH_JWT_TOKEN", ""},  {"DISCOVERY_SRV", ""}};

@@ -119,7 +119,7 @@ std::unique_ptr<TortureCluster> TortureCluster::Connect(std::vector<kv::client::
 
 absl::Status TortureCluster::TryWrite(std::size_t node, const kv::client::CallOptions& options) {
   pb::DeleteRangeRequest request;
-  request.set_key("absent");
+  request.set_key("cairn-torture/absent");
   kv::client::Client& client = client_for(node);
   return client.caller()
       .Call(kv::client::CallKind::kWrite, options, node, request, &pb::KV::Stub::DeleteRange)

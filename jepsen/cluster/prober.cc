@@ -70,7 +70,7 @@ Prober::~Prober() {
 
 void Prober::StartProbes() {
   pb::DeleteRangeRequest request;
-  request.set_key("failover-probe");
+  request.set_key("cairn-torture/failover-probe");
   for (const std::unique_ptr<pb::KV::Stub>& stub : stubs_) {
     auto probe = std::make_unique<Probe>();
     probe->context.set_deadline(std::chrono::system_clock::now() + kProbeTimeout);

@@ -32,7 +32,7 @@ constexpr milliseconds kProgressPoll{50};
 
 constexpr std::chrono::seconds kDeadHolderTtl{3};
 constexpr milliseconds kExpiryDelay{1000};  // Beyond the TTL and the commits that expiry needs.
-constexpr char kDeadHolderKey[] = "dead-holder";
+constexpr char kDeadHolderKey[] = "cairn-torture/dead-holder";
 
 // The lagging member's line. The leader takes puts at twice this rate, so the lag grows by a second a second.
 constexpr std::int64_t kThinLineRate = 250'000;
@@ -151,7 +151,7 @@ class LastingFault final : public Nemesis {
     SetLinksOf(cluster, lagging,
                {.delay = conditions_.delay, .bytes_per_second = kThinLineRate, .queue = milliseconds(500)});
     kv::client::pb::PutRequest request;
-    request.set_key("backlog");
+    request.set_key("cairn-torture/backlog");
     request.mutable_value()->resize(kBacklogValueBytes);
     for (auto next = steady_clock::now(), end = next + kBacklogTime; next < end; next += kBacklogInterval) {
       Pause(std::chrono::duration_cast<milliseconds>(next - steady_clock::now()));
@@ -226,7 +226,7 @@ class LastingFault final : public Nemesis {
   bool Commits(TortureCluster& cluster, milliseconds timeout) const {
     const std::optional<std::size_t> leader = Leader(cluster);
     kv::client::pb::DeleteRangeRequest request;
-    request.set_key("absent");  // So it creates no revision.
+    request.set_key("cairn-torture/absent");  // So it creates no revision.
     return leader &&
            CallMember(cluster, *leader, timeout, request, &kv::client::pb::KV::Stub::DeleteRange).ok();
   }

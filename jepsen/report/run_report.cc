@@ -221,7 +221,8 @@ std::string Headline(const RunReport& report) {
 
 std::string DescribeRun(const RunReport& report) {
   const Header& header = report.scan.header;
-  std::string text = header.workload;
+  std::string text =
+      header.workload == "probe" ? "cairn-torture's probes, not the command's requests" : header.workload;
   if (header.nodes > 0) text += ", " + Plural(header.nodes, "node");
   // The same total as on the verdict line.
   std::string operations = Plural(report.all.total() + report.events, "operation");

@@ -18,7 +18,7 @@
 #include "jepsen/checker/check_file.h"
 #include "jepsen/cluster/clients.h"
 #include "jepsen/cluster/mutual_tls.h"
-#include "jepsen/nemesis/membership_observer.h"
+#include "jepsen/report/format.h"
 #include "jepsen/report/write_report.h"
 #include "jepsen/run/diverged_etcd.h"
 #include "jepsen/run/fault_schedule.h"
@@ -50,6 +50,8 @@ constexpr milliseconds kQuietPeriod{2'000};  // Minimum load time after healing.
 constexpr milliseconds kProgressTimeout{30'000};
 // Enough for the log segments, a few tables and some free space.
 constexpr std::uint64_t kSmallDiskMib = 1024;
+// From the healing to the command's SIGTERM. gRPC's clients may back off for several seconds.
+constexpr milliseconds kCommandRecovery{10'000};
 constexpr char kExternalPrefix[] = "cairn-torture/";  // Of the workloads' keys, if there may be others.
 
 absl::Status MakeFolder(const std::string& path) {
@@ -283,7 +285,7 @@ absl::Status Torture::StartCluster() {
     CAIRN_RETURN_IF_ERROR(Annotate(cluster_->client().cluster().MemberList().status(), "cannot log in"));
   }
   CAIRN_RETURN_IF_ERROR(Annotate(cluster_->WaitAllServing(kStartUp), "the cluster does not start"));
-  if (options_.self_managed) CAIRN_RETURN_IF_ERROR(MembershipObserver(*cluster_).Start());
+  if (options_.self_managed) CAIRN_RETURN_IF_ERROR(AwaitAllVoters(*cluster_));
   if (options_.secure) CAIRN_RETURN_IF_ERROR(Annotate(EnableAuth(), "cannot enable auth"));
   for (const std::string& note : nemeses_.notes) fmt::print(stderr, "{}\n", note);
   if (options_.archive) CAIRN_RETURN_IF_ERROR(archive_.emplace(*cluster_, options_).Start());
@@ -346,13 +348,14 @@ absl::Status Torture::StartCommand() {
   }
   const std::vector<std::string> variables = ClientVariables(
       JoinText(addresses, ","), options_.secure ? RootCertificateIn(PathOf("data/certs")) : options_.tls,
-      options_.user.empty() ? "" : options_.user + ":" + options_.password);
+      options_.folder, options_.user.empty() ? "" : options_.user + ":" + options_.password);
   CAIRN_ASSIGN_OR_RETURN(
       command_, UserCommand::Start(options_.user_command, variables, *recorder_, PathOf("output.jsonl")));
   return absl::OkStatus();
 }
 
 void Torture::FinishCommand() {
+  if (faults_->count() > 0) PollUntil(kCommandRecovery, [this] { return command_->has_ended(); });
   const absl::StatusOr<std::string> end = command_->Finish();
   const RunChecks::Judged judged(command_->lines(), "output line");
   command_result_ = end.value_or("");
@@ -448,7 +451,7 @@ absl::Status Torture::Execute() {
   checks_.Add("heals", {cluster_->size(), "member"}, healed);
   // A fault that failed may have left another size declared.
   if (options_.self_managed && checks_.run_verdict() != RunVerdict::kFail)
-    checks_.Add("membership converges", {cluster_->size(), "member"}, MembershipObserver(*cluster_).Start());
+    checks_.Add("membership converges", {cluster_->size(), "member"}, AwaitAllVoters(*cluster_));
   progress.SetStatus("stopping the clients");
   if (command_ != nullptr) FinishCommand();
   for (const std::unique_ptr<Workload>& workload : workloads_) workload->Stop();
@@ -534,10 +537,15 @@ absl::StatusOr<RunResult> Torture::WriteResults() {
     std::filesystem::remove_all(PathOf("data"), ignored);
   }
   std::string verdict_line =
-      fmt::format("{} operations, {} faults, seed {}", counts.ok + counts.failed + counts.unknown,
-                  faults_->count(), options_.seed);
-  if (!command_result_.empty())
-    verdict_line = fmt::format("the command: {}; {}", command_result_, verdict_line);
+      fmt::format("{} {}, {}, seed {}", counts.ok + counts.failed + counts.unknown,
+                  has_history() ? "operations" : "probes by cairn-torture",
+                  report::Plural(static_cast<std::int64_t>(faults_->count()), "fault"), options_.seed);
+  if (!command_result_.empty()) {
+    // It may have ended long before the faults that the user has in mind.
+    verdict_line = fmt::format(
+        "the command {}; kinds of fault: {}; {}", command_result_.substr(std::string_view("it ").size()),
+        faults_->injected().empty() ? "none" : JoinText(faults_->injected(), ", "), verdict_line);
+  }
   if (options_.migration && faults_->count() > 0)
     verdict_line = fmt::format("{}; {}", faults_->Outcomes(), verdict_line);
   if (restore_check_->files() > 0)

@@ -38,7 +38,7 @@ std::string_view PromiseOf(std::string_view check) {
       {"faults are injected", "Each fault that was asked for was injected."},
       {"servers go on", "No server exited by itself, and the cluster reacted to each fault as it must."},
       {"enough operations", "Enough operations succeeded for the other checks to mean something."},
-      {"heals", "After the last fault, every member served and operations succeeded again."},
+      {"heals", "After the last fault, every member served, and the run's own clients succeeded again."},
       {"membership converges", "In the end, every node was a voter again."},
       {"final reads", "Each workload could read its final state."},
       {"members are equal", "In the end, all members had the same keys and history."},
@@ -174,6 +174,20 @@ absl::Status CheckEqualDigests(TortureCluster& cluster) {
     return absl::OkStatus();
   }));
   return equal;
+}
+
+absl::Status AwaitAllVoters(TortureCluster& cluster) {
+  return cluster.Retry([&]() -> absl::Status {
+    CAIRN_ASSIGN_OR_RETURN(const v1::ResizeResponse members, cluster.client().cluster().Resize(0));
+    for (std::size_t node = 0; node < cluster.size(); ++node) {
+      CAIRN_ASSIGN_OR_RETURN(const pb::StatusResponse status, cluster.StatusOf(node));
+      if (std::ranges::count(members.voters(), status.header().member_id(), &pb::Member::id) == 0)
+        return absl::InternalError(fmt::format("n{} is no voter", node + 1));
+    }
+    if (std::cmp_equal(members.voters_size(), cluster.size()) && members.joining().empty())
+      return absl::OkStatus();
+    return absl::InternalError("there are further members");
+  });
 }
 
 absl::Status StopAll(TortureCluster& cluster) {

@@ -64,6 +64,9 @@ absl::Status CheckEqualHashes(TortureCluster& cluster);
 // Checks that cairn's members have the same state digest, which also covers leases and users.
 absl::Status CheckEqualDigests(TortureCluster& cluster);
 
+// Waits until the nodes of a self-managed cluster are its only members, and all of them vote.
+absl::Status AwaitAllVoters(TortureCluster& cluster);
+
 // Stops all servers, and checks that they exit gracefully.
 absl::Status StopAll(TortureCluster& cluster);
 

@@ -84,12 +84,12 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabil
     }
     if (!known)
       return absl::InvalidArgumentError(fmt::format("--nemesis {} is not known; --help lists them", word));
-    if (!request.kinds.empty()) {
-      selection.requests.push_back(std::move(request));
-    } else if (word != "all") {
+    if (request.kinds.empty()) {
       return absl::InvalidArgumentError(
-          fmt::format("--nemesis {} is not available; {}", word, selection.notes.back()));
+          fmt::format("--nemesis {} is not available; {}{}", word, selection.notes.back(),
+                      word == "all" ? "; --nemesis none runs without faults" : ""));
     }
+    selection.requests.push_back(std::move(request));
   }
   return selection;
 }

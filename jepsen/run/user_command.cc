@@ -1,5 +1,6 @@
 #include "jepsen/run/user_command.h"
 
+#include <absl/strings/numbers.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
@@ -11,6 +12,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <thread>
 
 #include "jepsen/history/printable.h"
@@ -26,7 +28,19 @@ constexpr std::chrono::seconds kCommandStopTimeout{30};
 // What a command has written before its exit takes less time to read. A child of it may write on.
 constexpr Nanoseconds kDrainTime = 1'000'000'000;
 
-// Leaves the process a zombie, so that its number still names its group.
+// Not only its process group: timeout(1) and many test runners begin groups of their own.
+void SignalSession(pid_t leader, int signal) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
+       entry.increment(error)) {
+    pid_t pid = 0;
+    if (absl::SimpleAtoi(entry->path().filename().string(), &pid) && pid != leader && getsid(pid) == leader)
+      kill(pid, signal);
+  }
+  kill(leader, signal);
+}
+
+// Leaves the process a zombie, so that its number still names its session.
 bool HasExited(pid_t pid) {
   siginfo_t info{};
   return waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
@@ -92,12 +106,12 @@ void UserCommand::WriteLine(std::string_view text) {
 
 absl::StatusOr<std::string> UserCommand::Finish() {
   const bool is_stopped = !has_ended();
-  if (is_stopped) kill(-process_.pid(), SIGTERM);
+  if (is_stopped) SignalSession(process_.pid(), SIGTERM);
   const auto deadline = std::chrono::steady_clock::now() + kCommandStopTimeout;
   while (!has_ended() && std::chrono::steady_clock::now() < deadline)
     std::this_thread::sleep_for(std::chrono::milliseconds(kExitPollMs));
   const bool hangs = !has_ended();
-  kill(-process_.pid(), SIGKILL);
+  SignalSession(process_.pid(), SIGKILL);
   while (!has_ended()) std::this_thread::sleep_for(std::chrono::milliseconds(kExitPollMs));
   thread_.Stop();
   file_.close();
@@ -109,7 +123,7 @@ absl::StatusOr<std::string> UserCommand::Finish() {
   }
   // A shell and a JVM report a signal in their exit code.
   if (is_stopped && (end.graceful() || end.ExitedWith(128 + SIGTERM)))
-    return fmt::format("it had not ended {}, and was stopped with SIGTERM", when);
+    return fmt::format("it was stopped with SIGTERM {}, without having failed", when);
   std::string how = fmt::format("it {} {}", end.description(), when);
   if (end.ExitedWith(0)) return how;
   return absl::InternalError(how);

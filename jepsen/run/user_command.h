@@ -34,8 +34,8 @@ class UserCommand {
 
   [[nodiscard]] bool has_ended() const { return ended_at_ >= 0; }
 
-  // Sends SIGTERM unless the command has ended, and kills what is left of its process group. Returns how it
-  // has ended, as an error if it has failed. To die of that SIGTERM is no failure.
+  // Sends SIGTERM unless the command has ended, and kills what is left of its session. Returns "it ...", how
+  // it has ended, as an error if it has failed. To die of that SIGTERM is no failure.
   absl::StatusOr<std::string> Finish();
 
   [[nodiscard]] Nanoseconds ended_at() const { return ended_at_; }  // REQUIRES: after Finish().

@@ -70,9 +70,15 @@ class RunTest(UserFixture):
             self.assertEqual(self.ctl("cluster", "run", *flags, "--", "sh", "-c", script, code=7), "OK\nk\nv\nmine\n3\n")
             self.assertEqual(self.leftovers(), [])
 
+    def test_the_command_can_keep_contexts_and_restart_the_cluster_without_its_faults(self):
+        script = "cairnctl context add mine --endpoints 127.0.0.1:1; for verb in 'isolate 1' 'kill 1' down up; " \
+                 "do cairnctl cluster $verb; done; echo status; cairnctl cluster status"
+        self.assertNotIn("isolated", self.ctl("cluster", "run", "--faults", "--", "sh", "-ec", script).split("\nstatus\n")[1])
+        self.assertEqual((self.leftovers(), list(self.home.iterdir())), ([], [self.temporary]))
+
     def test_bad_commands_and_snapshots_leave_nothing(self):
         self.assertIn("takes a command", self.ctl("cluster", "run", code=128))
-        self.assertIn("not found", self.ctl("cluster", "run", "--", "no-such-program", code=1))
+        self.assertIn("not found", self.ctl("cluster", "run", "--", "no-such-program", code=127))
         self.assertIn("missing.db", self.ctl("cluster", "run", "--snapshot", "missing.db", "--", "true", code=1))
         self.assertEqual(self.leftovers(), [])
 
@@ -101,10 +107,13 @@ class RunTest(UserFixture):
         node = int((killed / "node1/pid").read_text())
         os.kill(int(re.search(r"PPid:\s+(\d+)", pathlib.Path(f"/proc/{node}/status").read_text())[1]), signal.SIGKILL)
         wait_for(lambda: (node, "cairnd") not in self.processes(), "the node to die with its supervisor")
-        for directory in (killed, running):
+        saved = shutil.copytree(killed, killed.with_suffix(".saved"))
+        if AS_USER:
+            run_program("chown", "-R", "65534", saved)
+        for directory in (killed, running, saved):
             os.utime(directory, (0, 0))
         self.ctl("cluster", "run", "--nodes=1", "--", "true")
-        self.assertEqual(list(self.temporary.iterdir()), [running])
+        self.assertEqual(set(self.temporary.iterdir()), {running, saved})
 
     def test_twenty_run_side_by_side_with_a_store_each(self):
         script = 'cairnctl put "$0" v >/dev/null; touch "up$0"; until [ "$(ls up* | wc -l)" = 20 ]; do sleep 0.5; done; ' \
@@ -185,6 +194,23 @@ class FaultsTest(UserFixture):
         self.ctl("cluster", "heal")
         for node in (1, 2, 3):
             self.at(node, "get", "k")
+
+    def test_heal_starts_a_node_that_has_stopped_in_order(self):
+        self.up()
+        node = next(each for each in self.processes() if each[1] == "cairnd")
+        os.kill(node[0], signal.SIGTERM)
+        wait_for(lambda: "stopped" in run_program(*AS_USER, "cairnctl", "cluster", "status", code=None, env=self.environment).stdout,
+                 "the node to stop")
+        self.ctl("cluster", "heal")
+        self.assertEqual(self.ctl("cluster", "status").count("running"), 3)
+
+    def test_env_points_etcdctl_and_the_verbs_at_its_cluster(self):
+        self.up("--nodes=1")
+        self.addCleanup(self.ctl, "cluster", "down", "--dir=copy")
+        self.ctl("cluster", "up", "--nodes=1", "--dir=copy", "--port=0")
+        script = 'eval "$(cairnctl cluster env --dir copy)"; cairnctl put who copy; etcdctl get who; cairnctl cluster kill 1'
+        self.assertIn("who\ncopy\n", run_program(*AS_USER, "sh", "-ec", script, env=self.environment, cwd=self.home).stdout)
+        self.ctl("cluster", "status")
 
     def test_down_ends_a_cluster_with_faults_and_all_of_its_processes(self):
         self.up("--faults")

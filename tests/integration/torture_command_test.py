@@ -70,6 +70,11 @@ class TortureCommandTest(unittest.TestCase):
         run = self.torture("--time=1s", "--nemesis=none", "--", "sh", "-c", "trap 'exit 4' TERM; sleep 100 & wait", code=1)
         self.assertIn("it exited with 4", run.stdout)
 
+    def test_a_child_in_another_process_group_gets_sigterm_too(self):
+        child = "trap 'echo stopped; exit' TERM; while :; do sleep 0.1; done"
+        script = 'timeout 100 sh -c "$0" & trap wait TERM; wait; exit 0'
+        self.assertIn("| stopped", self.torture("--time=1s", "--nemesis=none", "--", "sh", "-c", script, child, code=0).stderr)
+
     def test_each_fault_that_is_named_is_injected_however_short_the_run(self):
         self.torture("--time=1s", "--nemesis=kill,pause,partition", "--workload=register", "--min-rate=1", "--max-rate=50", code=0)
         self.assertEqual({fault["fault"].split("-")[0] for fault in self.records("faults")}, {"kill", "pause", "partition"})

@@ -90,6 +90,8 @@ class TortureTest(unittest.TestCase):
             running.etcdctl(running.nodes[0], "auth", "enable")
             flags = [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), pki.client_files(running))]
             flags += ["--endpoints", running.endpoints, "--time", "1s", "--workload", "register,watch", "--min-rate", "0"]
+            self.assertIn("--nemesis all is not available", self.torture(*flags, folder="no-fault").stderr)
+            flags += ["--nemesis", "none"]
             self.assertIn("authentication failed", self.torture(*flags, "--user", "root:wrong", folder="wrong").stderr)
             run = self.torture(*flags, "--user=root:se:same")
         self.assertEqual(run.returncode, 0, run)

@@ -149,9 +149,12 @@ std::string GroupHelp(std::string_view group, CliCommands commands) {
 
 std::string CommandHelp(const CliCommand& command) {
   const Usage& usage = command.usage;
+  const std::string words =
+      usage.arguments.starts_with("-- ")
+          ? fmt::format(" [flags] {}", usage.arguments)
+          : fmt::format("{}{} [flags]", usage.arguments.empty() ? "" : " ", usage.arguments);
   std::string out =
-      fmt::format("NAME:\n\t{} - {}\n\nUSAGE:\n\tcairnctl {}{}{} [flags]\n", usage.path, usage.summary,
-                  usage.path, usage.arguments.empty() ? "" : " ", usage.arguments);
+      fmt::format("NAME:\n\t{0} - {1}\n\nUSAGE:\n\tcairnctl {0}{2}\n", usage.path, usage.summary, words);
   if (!usage.details.empty()) out += "\nDESCRIPTION:\n" + Indented(usage.details);
   out += "\nEXAMPLES:\n" + Indented(usage.examples);
   FlagSet own;

@@ -59,8 +59,9 @@ absl::Status ClusterLauncher::Run(const Usage& usage,
   if (MakePrinter({.format = context_.options().format}) == nullptr) {
     return BadFeature("unsupported output format");
   }
-  const std::string named =
-      flags_.directory.empty() ? kv::Getenv(kClusterDirectoryVariable).value_or("") : flags_.directory;
+  const std::string named = flags_.directory.empty()
+                                ? kv::Getenv(jepsen::kClusterDirectoryVariable).value_or("")
+                                : flags_.directory;
   CAIRN_ASSIGN_OR_RETURN(directory_, named.empty() ? DefaultClusterDirectory() : ResolvedPath(named));
   CAIRN_RETURN_IF_ERROR(action(*this));
   return printed_;

@@ -17,9 +17,6 @@
 
 namespace cairn::ctl {
 
-// Names the directory of the cluster commands without --dir. `cluster run` sets it for its command.
-inline constexpr char kClusterDirectoryVariable[] = "CAIRNCTL_CLUSTER_DIR";
-
 struct LauncherFlags {
   std::string directory;
   std::int64_t port = 0;

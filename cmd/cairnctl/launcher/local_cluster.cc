@@ -105,9 +105,7 @@ absl::StatusOr<std::map<int, NodeState>> LaunchedCluster::States() const {
     NodeState& state = states[node];
     state.pid = layout_.Node(node).RunningPid();
     state.paused = layout_.Node(node).IsPaused();
-    if (!supervisor || node > supervisor->nodes_size()) continue;
-    state.killed = supervisor->nodes(node - 1).killed();
-    state.faults = supervisor->nodes(node - 1).faults();
+    if (supervisor && node <= supervisor->faults_size()) state.faults = supervisor->faults(node - 1);
   }
   return states;
 }
@@ -187,7 +185,8 @@ absl::Status LaunchedCluster::Up(const std::string& snapshot, const std::stop_to
   if (!snapshot.empty()) CAIRN_RETURN_IF_ERROR(Restore(snapshot));
   for (int node = 1; node <= layout_.nodes; ++node) {
     if (const auto pid = layout_.Node(node).RunningPid()) {
-      report_(fmt::format("node {} is already running (pid {})", node, *pid));
+      report_(fmt::format("node {} is already running (pid {}){}", node, *pid,
+                          layout_.Node(node).IsPaused() ? ", but paused" : ""));
     } else {
       CAIRN_RETURN_IF_ERROR(StartNode(node));
     }
@@ -199,9 +198,7 @@ absl::Status LaunchedCluster::Up(const std::string& snapshot, const std::stop_to
 absl::Status LaunchedCluster::Down() const {
   CAIRN_ASSIGN_OR_RETURN(const auto states, States());
   // A fault would hold up the shutdown.
-  for (const auto& [node, state] : states) {
-    if (state.pid) CAIRN_RETURN_IF_ERROR(Heal(node, state));
-  }
+  for (const auto& [node, state] : states) CAIRN_RETURN_IF_ERROR(EndFaults(node, state));
   for (int node = 1; node <= layout_.nodes; ++node) CAIRN_RETURN_IF_ERROR(layout_.Node(node).Signal(SIGTERM));
   for (int node = 1; node <= layout_.nodes; ++node) {
     if (layout_.Node(node).WaitForExit(kLocalStopTimeout)) continue;
@@ -241,10 +238,9 @@ absl::Status LaunchedCluster::SetFaults(int node, const v1::NodeFaults& faults) 
   return Ask(node, request);
 }
 
-absl::Status LaunchedCluster::Heal(int node, const NodeState& state) const {
+absl::Status LaunchedCluster::EndFaults(int node, const NodeState& state) const {
   if (state.faults.ByteSizeLong() > 0) CAIRN_RETURN_IF_ERROR(SetFaults(node, {}));
-  if (state.paused) return layout_.Node(node).Signal(SIGCONT);
-  return state.killed && !state.pid ? StartNode(node) : absl::OkStatus();
+  return state.paused ? layout_.Node(node).Signal(SIGCONT) : absl::OkStatus();
 }
 
 absl::Status LaunchedCluster::StartNode(int node) const {

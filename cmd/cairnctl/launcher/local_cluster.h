@@ -21,7 +21,6 @@ namespace cairn::ctl {
 // A node's process and the faults that are in force for it.
 struct NodeState {
   std::optional<pid_t> pid;  // Unset if it is stopped.
-  bool killed = false;       // It is stopped, by SIGKILL.
   bool paused = false;
   v1::NodeFaults faults;
 
@@ -62,8 +61,7 @@ class LaunchedCluster {
   absl::Status Kill(int node) const;
   [[nodiscard]] absl::Status Pause(int node) const;
   [[nodiscard]] absl::Status SetFaults(int node, const v1::NodeFaults& faults) const;
-  // Ends the node's faults, and starts it if it was killed.
-  [[nodiscard]] absl::Status Heal(int node, const NodeState& state) const;
+  [[nodiscard]] absl::Status EndFaults(int node, const NodeState& state) const;
   // Waits for a linearizable read at each node that takes part, if those are a majority.
   [[nodiscard]] absl::Status WaitUntilServing(const std::stop_token& cancel = {}) const;
 

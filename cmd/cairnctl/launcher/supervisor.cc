@@ -115,9 +115,10 @@ class Supervisor {
            std::set{layout_.client_port(node), layout_.peer_port(node), layout_.peer_listen_port(node)}) {
         const auto reserve = [port] { return jepsen::TryReservePort(static_cast<std::uint16_t>(port)); };
         if (!jepsen::PollUntil(kReservationTimeout, reserve)) {
-          return absl::FailedPreconditionError(fmt::format(
-              "port {} is in use by another local cluster; stop that one, or give --port 0 for free ports",
-              port));
+          return absl::FailedPreconditionError(
+              fmt::format("port {} is in use by another local cluster; stop that one{}", port,
+                          layout_.MembersInData() > 1 ? ", since this cluster's data needs its ports"
+                                                      : ", or give another --port"));
         }
         if (!layout_.Node(node).RunningPid()) CAIRN_RETURN_IF_ERROR(CheckLocalPort(port));
       }
@@ -213,11 +214,7 @@ class Supervisor {
     response.set_error(std::string(MessageOf(status)));
     response.set_pid(getpid());
     response.set_throwaway(is_throwaway_);
-    for (std::size_t node = 0; node < faults_.size(); ++node) {
-      v1::SupervisorResponse::Node& state = *response.add_nodes();
-      *state.mutable_faults() = faults_[node];
-      state.set_killed(WasKilled(node));
-    }
+    response.mutable_faults()->Add(faults_.begin(), faults_.end());
     return response;
   }
 

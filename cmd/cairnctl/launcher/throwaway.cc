@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <ctime>
 #include <system_error>
@@ -19,8 +20,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// A pattern that no directory of a user's own would have: this, and a token.
-constexpr std::string_view kThrowawayPrefix = "cairn-throwaway-";
+constexpr std::string_view kThrowawayPrefix = "cairn-throwaway-";  // A token follows.
+
+// A copy that a user has made, such as NAME.saved, does not count.
+bool IsThrowawayName(std::string_view name) {
+  const auto is_hex = [](char letter) { return std::string_view("0123456789abcdef").contains(letter); };
+  return name.starts_with(kThrowawayPrefix) && name.size() == kThrowawayPrefix.size() + 16 &&
+         std::ranges::all_of(name.substr(kThrowawayPrefix.size()), is_hex);
+}
 
 // A supervisor that is itself killed, as with a whole container, leaves its directory behind.
 void DeleteOrphanedDirectories(const fs::path& parent) {
@@ -28,14 +35,14 @@ void DeleteOrphanedDirectories(const fs::path& parent) {
   std::error_code error;
   for (fs::directory_iterator entry(parent, error), end; !error && entry != end; entry.increment(error)) {
     struct stat file{};
-    if (!entry->path().filename().string().starts_with(kThrowawayPrefix) ||
-        lstat(entry->path().c_str(), &file) != 0 || !S_ISDIR(file.st_mode) || file.st_uid != geteuid() ||
+    if (!IsThrowawayName(entry->path().filename().native()) || lstat(entry->path().c_str(), &file) != 0 ||
+        !S_ISDIR(file.st_mode) || file.st_uid != geteuid() ||
         file.st_mtime + kSecondsToLock > std::time(nullptr))
       continue;
     const UniqueFd lock(open((entry->path() / kSupervisorLockFile).c_str(), O_RDWR | O_CLOEXEC));
     std::error_code ignored;
-    if (lock.valid() ? flock(lock.get(), LOCK_EX | LOCK_NB) == 0 : errno == ENOENT)
-      fs::remove_all(entry->path(), ignored);
+    if (!lock.valid()) fs::remove(entry->path(), ignored);  // Only if it is empty.
+    if (lock.valid() && flock(lock.get(), LOCK_EX | LOCK_NB) == 0) fs::remove_all(entry->path(), ignored);
   }
 }
 

@@ -90,7 +90,7 @@ absl::Status LostMajority::Restore(TortureCluster& cluster) {
 
 namespace pb = kv::client::pb;
 
-constexpr char kSecondHistoryKey[] = "second-history";
+constexpr char kSecondHistoryKey[] = "cairn-torture/second-history";
 // An empty member waits 3 s for its peers, and then needs an election.
 constexpr std::chrono::seconds kUntilFounded{6};
 

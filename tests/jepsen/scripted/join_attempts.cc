@@ -1,10 +1,10 @@
 // A further process, on ports of its own, asks to join and must not be admitted.
 #include <fmt/format.h>
 
-#include "jepsen/nemesis/membership_observer.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/nemesis/transfer.h"
 #include "raft/base/status.h"
+#include "tests/jepsen/scripted/membership_observer.h"
 #include "tests/jepsen/scripted/outsider.h"
 #include "tests/jepsen/scripted/scripted_faults.h"
 

@@ -4,10 +4,10 @@
 #include <system_error>
 
 #include "jepsen/nemesis/disaster/survivors.h"
-#include "jepsen/nemesis/membership_observer.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "tests/jepsen/scripted/membership_observer.h"
 #include "tests/jepsen/scripted/scripted_faults.h"
 
 namespace cairn::jepsen {

@@ -15,7 +15,7 @@
 
 #include "jepsen/cluster/cluster.h"
 #include "jepsen/cluster/node.h"
-#include "jepsen/nemesis/membership_observer.h"
+#include "tests/jepsen/scripted/membership_observer.h"
 #include "tests/jepsen/scripted/outsider.h"
 
 namespace cairn::jepsen {

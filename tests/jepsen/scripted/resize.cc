@@ -1,9 +1,9 @@
 // The cluster shrinks and grows again, so that the removed members return with their volumes.
 #include <fmt/format.h>
 
-#include "jepsen/nemesis/membership_observer.h"
 #include "jepsen/nemesis/nemesis.h"
 #include "raft/base/status.h"
+#include "tests/jepsen/scripted/membership_observer.h"
 #include "tests/jepsen/scripted/scripted_faults.h"
 
 namespace cairn::jepsen {

@@ -150,7 +150,7 @@ constexpr Usage kClusterHealUsage = {
     .arguments = "[node]",
     .summary = "Ends the faults of the local cluster, or of one node",
     .details =
-        "Reconnects, resumes and speeds up the nodes, and starts those that were killed. Then it waits "
+        "Reconnects, resumes and speeds up the nodes, and starts those that are stopped. Then it waits "
         "until\n"
         "they serve, unless the remaining faults leave no majority.",
     .examples = "cairnctl cluster heal",
@@ -165,11 +165,10 @@ absl::Status ClusterHeal(ClusterLauncher& launcher) {
   }
   CAIRN_ASSIGN_OR_RETURN(const auto states, cluster.States());
   for (const auto& [node, state] : states) {
-    if (only.value_or(node) == node) CAIRN_RETURN_IF_ERROR(cluster.Heal(node, state));
+    if (only.value_or(node) != node) continue;
+    CAIRN_RETURN_IF_ERROR(cluster.EndFaults(node, state));
+    if (!state.pid) CAIRN_RETURN_IF_ERROR(cluster.Restart(node));
   }
-  if (cluster.RunningNodes().empty())
-    return absl::FailedPreconditionError(
-        fmt::format("no node is running; '{}' starts them", launcher.Hint("up")));
   CAIRN_RETURN_IF_ERROR(cluster.WaitUntilServing());
   launcher.PrintMessage(only ? fmt::format("node {} has no faults", *only) : "no faults are in force");
   return absl::OkStatus();

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "cmd/cairnctl/launcher/launcher_command.h"
+#include "jepsen/cluster/clients.h"
 #include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -74,7 +75,7 @@ absl::Status ClusterDown(ClusterLauncher& launcher) {
 constexpr Usage kClusterEnvUsage = {
     .path = "cluster env",
     .arguments = "",
-    .summary = "Prints shell commands that point cairnctl at the local cluster",
+    .summary = "Prints shell commands that point cairnctl and etcdctl at the local cluster",
     .details =
         "They also unset the logins and certificates of other clusters. For a --secure cluster they select\n"
         "the root certificate, which may do everything; `cert issue` makes limited ones.",
@@ -87,12 +88,20 @@ absl::Status ClusterEnv(ClusterLauncher& launcher) {
     launcher.Print(fmt::format(
         "unset {0}_ENDPOINTS {0}_DISCOVERY_SRV {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
   }
-  launcher.Print("export CAIRNCTL_ENDPOINTS=" + cluster.layout().Endpoints());
-  if (!cluster.layout().secure) return absl::OkStatus();
+  const ClusterLayout& layout = cluster.layout();
+  launcher.Print(fmt::format("export {}={}", jepsen::kClusterDirectoryVariable,
+                             kv::ShellWord(layout.directory.string())));
+  std::vector<const char*> prefixes = {"CAIRNCTL"};
+  // etcdctl rejects a flag whose variable is set, so it gets none where its defaults reach the cluster.
+  if (layout.secure || layout.port != ClusterLayout().port) prefixes.push_back("ETCDCTL");
   const kv::client::TlsOptions files = cluster.ClientOptions({}).tls.options;
-  launcher.Print(fmt::format("export CAIRNCTL_CACERT={} CAIRNCTL_CERT={} CAIRNCTL_KEY={}",
-                             kv::ShellWord(files.ca_file), kv::ShellWord(files.cert_file),
-                             kv::ShellWord(files.key_file)));
+  for (const char* prefix : prefixes) {
+    launcher.Print(fmt::format("export {}_ENDPOINTS={}", prefix, layout.Endpoints()));
+    if (!layout.secure) continue;
+    launcher.Print(fmt::format("export {0}_CACERT={1} {0}_CERT={2} {0}_KEY={3}", prefix,
+                               kv::ShellWord(files.ca_file), kv::ShellWord(files.cert_file),
+                               kv::ShellWord(files.key_file)));
+  }
   return absl::OkStatus();
 }
 

@@ -1,7 +1,9 @@
 // The commands that start a local cluster: `cluster up` and `cluster run`.
 
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <optional>
 #include <string>
 
@@ -40,7 +42,7 @@ constexpr Usage kClusterUpUsage = {
     .arguments = "",
     .summary = "Starts a local cluster in the background",
     .details =
-        "Runs the cairnd beside this program, or else the one on PATH, and waits until every node serves.\n"
+        "Runs the cairnd beside this program, or else the one on PATH, and waits until the nodes serve.\n"
         "Node 1 has the client port --port, node N has N * 10000 + --port, and the peer ports are one\n"
         "higher, all on 127.0.0.1. Running nodes and existing data are kept. A flag that is not given stays "
         "as\n"
@@ -108,9 +110,10 @@ absl::StatusOr<ClusterLayout> WantedLayout(const ClusterLauncher& launcher, cons
   if (previous && previous->data == layout.data) of_data = previous;
   if (of_data) layout.token = of_data->token;
   if (given.IsSet("port") && flags.launcher.port != layout.port) {
-    // The members in the data know each other by their ports.
-    const bool keeps_ports = of_data && (flags.launcher.port == 0 ? layout.MembersInData() > 0
-                                                                  : flags.launcher.port == of_data->port);
+    // Several members know each other by their ports.
+    const bool keeps_ports =
+        of_data && (flags.launcher.port == 0 ? layout.MembersInData() > 1 || !of_data->picked_ports.empty()
+                                             : flags.launcher.port == of_data->port);
     layout.port = keeps_ports ? of_data->port : flags.launcher.port;
     layout.picked_ports = keeps_ports ? of_data->picked_ports : std::vector<std::uint16_t>();
   }
@@ -135,9 +138,24 @@ absl::Status TakeOverFrom(ClusterLauncher& launcher, const ClusterLayout& previo
   return cluster.Down();  // The supervisor of killed nodes still runs.
 }
 
+void ReportKeptFlags(ClusterLauncher& launcher, const ClusterLayout& layout) {
+  const FlagSet& given = launcher.context().flags();
+  std::string kept = layout.nodes == ClusterLayout().nodes || given.IsSet("nodes")
+                         ? ""
+                         : fmt::format(" --nodes {}", layout.nodes);
+  for (const auto& [name, is_on] :
+       {std::pair("faults", layout.faults), std::pair("secure", layout.secure),
+        std::pair("self-managed", layout.self_managed), std::pair("regions", layout.regions)}) {
+    if (is_on && !given.IsSet(name)) kept += fmt::format(" --{}", name);
+  }
+  if (!kept.empty()) launcher.PrintMessage("as at the last start:" + kept);
+}
+
 absl::Status ClusterUp(ClusterLauncher& launcher, const ClusterUpFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(std::optional<ClusterLayout> previous, launcher.StoredLayout());
   CAIRN_RETURN_IF_ERROR(WantedLayout(launcher, flags, previous).status());  // Bad flags create nothing.
+  if (const std::string& file = flags.cluster.snapshot; !file.empty() && access(file.c_str(), R_OK) != 0)
+    return absl::ErrnoToStatus(errno, "cannot read " + file);
   CAIRN_RETURN_IF_ERROR(EnsureDirectory(launcher.directory()));
   CAIRN_RETURN_IF_ERROR(launcher.LockDirectory());
   CAIRN_ASSIGN_OR_RETURN(previous, launcher.StoredLayout());
@@ -150,6 +168,7 @@ absl::Status ClusterUp(ClusterLauncher& launcher, const ClusterUpFlags& flags) {
         fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
   }
 
+  ReportKeptFlags(launcher, wanted);
   LaunchedCluster cluster = launcher.ClusterOf(wanted);
   CAIRN_RETURN_IF_ERROR(cluster.Supervise());
   CAIRN_RETURN_IF_ERROR(cluster.Up(flags.cluster.snapshot));
@@ -190,7 +209,8 @@ constexpr Usage kClusterRunUsage = {
 };
 
 // Sets `fatal_signal` to the signal that cairnctl has received and should die of, if any.
-absl::Status RunBesideCluster(const Arguments& arguments, const NewClusterFlags& flags, int& fatal_signal) {
+absl::Status RunBesideCluster(CommandContext& context, const Arguments& arguments,
+                              const NewClusterFlags& flags, int& fatal_signal) {
   CAIRN_ASSIGN_OR_RETURN(const auto throwaway, ThrowawayCluster::Create(flags.layout));
   // The guard inherits the lifeline, so the cluster outlasts all processes of the command.
   CAIRN_ASSIGN_OR_RETURN(const auto command,
@@ -207,20 +227,24 @@ absl::Status RunBesideCluster(const Arguments& arguments, const NewClusterFlags&
     fatal_signal = interrupt.last_signal();
     return fatal_signal != 0 ? ExitWith(128 + fatal_signal) : up;
   }
-  std::vector<std::string> variables =
-      jepsen::ClientVariables(layout.Endpoints(), cluster.ClientOptions({}).tls.options);
-  variables.push_back(fmt::format("{}={}", kClusterDirectoryVariable, layout.directory.string()));
-  CAIRN_ASSIGN_OR_RETURN(const GuardedCommand::Result result, command->Run(variables));
+  const std::vector<std::string> variables =
+      jepsen::ClientVariables(layout.Endpoints(), cluster.ClientOptions({}).tls.options, layout.directory);
+  const absl::StatusOr<GuardedCommand::Result> ran = command->Run(variables);
+  if (!ran.ok()) {
+    context.Report(ran.status()).IgnoreError();
+    return ExitWith(127);  // As a shell does, so that it does not look like a failed test.
+  }
+  const GuardedCommand::Result& result = *ran;
   if (result.exit.signal == interrupt.last_signal()) fatal_signal = result.exit.signal;
   return result.exit.code == 0 ? absl::OkStatus() : ExitWith(result.exit.code);
 }
 
-absl::Status RunClusterRun(CommandContext& /*context*/, const Arguments& arguments, NewClusterFlags& flags) {
+absl::Status RunClusterRun(CommandContext& context, const Arguments& arguments, NewClusterFlags& flags) {
   if (arguments.empty()) return BadArguments("cluster run takes a command, as in `cluster run -- make test`");
   flags.layout.port = 0;
   CAIRN_RETURN_IF_ERROR(flags.layout.Validate());
   int fatal_signal = 0;
-  absl::Status result = RunBesideCluster(arguments, flags, fatal_signal);
+  absl::Status result = RunBesideCluster(context, arguments, flags, fatal_signal);
   // A shell leaves a loop only if the process has died of the signal.
   if (fatal_signal == SIGINT || fatal_signal == SIGTERM) DieOf(fatal_signal);
   return result;

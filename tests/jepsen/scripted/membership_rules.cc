@@ -1,4 +1,4 @@
-#include "jepsen/nemesis/membership_rules.h"
+#include "tests/jepsen/scripted/membership_rules.h"
 
 #include <fmt/format.h>
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "jepsen/cluster/server_log.h"
-#include "jepsen/nemesis/membership_rules.h"
 #include "jepsen/nemesis/nemesis.h"
+#include "tests/jepsen/scripted/membership_rules.h"
 
 namespace cairn::jepsen {
 

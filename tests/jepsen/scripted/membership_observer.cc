@@ -1,4 +1,4 @@
-#include "jepsen/nemesis/membership_observer.h"
+#include "tests/jepsen/scripted/membership_observer.h"
 
 #include <fmt/format.h>
 
