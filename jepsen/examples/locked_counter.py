@@ -3,8 +3,8 @@
     cairn-torture run -- python3 locked_counter.py                        fails with a lost update
     cairn-torture run --time 30s -- python3 locked_counter.py --fenced    passes
 
-A holder whose member is cut off or paused loses its lease, and the next holder adds to the counter. The first one's
-write still arrives, and undoes that. With --fenced, a write takes effect only while its lock is held.
+A holder whose member is cut off or paused loses its lease without noticing. It goes on beside the next holder, and
+one of them overwrites the other's update. With --fenced, a write takes effect only while its lock is held.
 
 It needs only Python's standard library, and works with etcd too.
 """
@@ -22,6 +22,7 @@ from typing import Any
 ENDPOINTS = os.environ["ETCDCTL_ENDPOINTS"].split(",")
 FENCED = "--fenced" in sys.argv
 COUNTERS = 8
+OUTAGES = (OSError, http.client.HTTPException)  # The member is down, or has no leader.
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -42,13 +43,22 @@ def created_at(key: str, revision: int) -> dict[str, Any]:
     return {"key": key, "target": "CREATE", "create_revision": revision}
 
 
+def read(endpoint: str, key: str) -> int:
+    while True:
+        try:
+            return number_in(call(endpoint, "kv/range", {"key": key}).get("kvs", [{}])[0])
+        except OUTAGES:
+            time.sleep(0.2)
+
+
 def add_one(endpoint: str, name: str) -> None:
     lock, counter = encode(f"locks/{name}"), encode(f"counters/{name}")
-    lease = call(endpoint, "lease/grant", {"TTL": 2})["ID"]
+    lease = call(endpoint, "lease/grant", {"TTL": 1})["ID"]
     taken = call(endpoint, "kv/txn", {"compare": [created_at(lock, 0)], "success": [{"request_put": {"key": lock, "lease": lease}}]})
     if taken.get("succeeded"):
-        seen = number_in(call(endpoint, "kv/range", {"key": counter}).get("kvs", [{}])[0])
-        time.sleep(0.1)  # The work that the lock is for.
+        time.sleep(0.1)  # The work that the lock is for, before and after the read.
+        seen = read(endpoint, counter)
+        time.sleep(0.1)
         fence = [created_at(lock, taken["header"]["revision"])] if FENCED else []
         put = {"key": counter, "value": encode(str(seen + 1)), "prev_kv": True}
         written = call(endpoint, "kv/txn", {"compare": fence, "success": [{"request_put": put}]})
@@ -64,8 +74,8 @@ def work(endpoint: str, name: str) -> None:
     while True:
         try:
             add_one(endpoint, name)
-        except (OSError, http.client.HTTPException):
-            time.sleep(0.2)  # The member is down, or has no leader.
+        except OUTAGES:
+            time.sleep(0.2)
         time.sleep(0.05)
 
 
