@@ -3,8 +3,8 @@
     cairn-torture run -- python3 locked_counter.py                        fails with a lost update
     cairn-torture run --time 30s -- python3 locked_counter.py --fenced    passes
 
-A holder whose member is cut off or paused loses its lease without noticing. It goes on beside the next holder, and
-one of them overwrites the other's update. With --fenced, a write takes effect only while its lock is held.
+A holder whose member is cut off or paused loses its lease, and the next holders add to the counter. The first one's
+write still arrives, and undoes that. With --fenced, a write takes effect only while its lock is held.
 
 It needs only Python's standard library, and works with etcd too.
 """
@@ -21,7 +21,7 @@ from typing import Any
 
 ENDPOINTS = os.environ["ETCDCTL_ENDPOINTS"].split(",")
 FENCED = "--fenced" in sys.argv
-COUNTERS = 8
+COUNTERS = 12
 OUTAGES = (OSError, http.client.HTTPException)  # The member is down, or has no leader.
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -30,8 +30,8 @@ def encode(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-def number_in(pair: dict[str, str]) -> int:
-    return int(base64.b64decode(pair.get("value", "")) or 0)
+def value_of(pair: dict[str, str]) -> str:
+    return base64.b64decode(pair.get("value", "")).decode() or "0"
 
 
 def call(endpoint: str, method: str, request: dict[str, Any]) -> Any:
@@ -43,10 +43,10 @@ def created_at(key: str, revision: int) -> dict[str, Any]:
     return {"key": key, "target": "CREATE", "create_revision": revision}
 
 
-def read(endpoint: str, key: str) -> int:
+def insist(endpoint: str, method: str, request: dict[str, Any]) -> Any:
     while True:
         try:
-            return number_in(call(endpoint, "kv/range", {"key": key}).get("kvs", [{}])[0])
+            return call(endpoint, method, request)
         except OUTAGES:
             time.sleep(0.2)
 
@@ -56,16 +56,16 @@ def add_one(endpoint: str, name: str) -> None:
     lease = call(endpoint, "lease/grant", {"TTL": 1})["ID"]
     taken = call(endpoint, "kv/txn", {"compare": [created_at(lock, 0)], "success": [{"request_put": {"key": lock, "lease": lease}}]})
     if taken.get("succeeded"):
-        time.sleep(0.1)  # The work that the lock is for, before and after the read.
-        seen = read(endpoint, counter)
-        time.sleep(0.1)
+        seen = value_of(call(endpoint, "kv/range", {"key": counter}).get("kvs", [{}])[0])
+        time.sleep(0.3)  # The work that the lock is for.
+        value = f"{int(seen.split()[0]) + 1} by {lease}"  # So that a retry recognizes its own write.
         fence = [created_at(lock, taken["header"]["revision"])] if FENCED else []
-        put = {"key": counter, "value": encode(str(seen + 1)), "prev_kv": True}
-        written = call(endpoint, "kv/txn", {"compare": fence, "success": [{"request_put": put}]})
+        put = {"key": counter, "value": encode(value), "prev_kv": True}
+        written = insist(endpoint, "kv/txn", {"compare": fence, "success": [{"request_put": put}]})
         if not written.get("succeeded"):
             print(f"{name}: the lock was lost, and the fence rejected the write")
-        elif (replaced := number_in(written["responses"][0]["response_put"].get("prev_kv", {}))) != seen:
-            print(f"{name}: lost update: wrote {seen + 1} over {replaced}", flush=True)
+        elif (replaced := value_of(written["responses"][0]["response_put"].get("prev_kv", {}))) not in (seen, value):
+            print(f"{name}: lost update: wrote {value.split()[0]} over {replaced.split()[0]}", flush=True)
             os._exit(1)
     call(endpoint, "lease/revoke", {"ID": lease})
 
@@ -76,7 +76,7 @@ def work(endpoint: str, name: str) -> None:
             add_one(endpoint, name)
         except OUTAGES:
             time.sleep(0.2)
-        time.sleep(0.05)
+        time.sleep(0.1)
 
 
 if __name__ == "__main__":
