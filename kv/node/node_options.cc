@@ -43,6 +43,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.core.nonce = RandomNonZero();
   options.tick = kTick;
   options.hastens_first_election = true;
+  options.max_batch_hold = std::chrono::milliseconds(3);
   options.priority_of = PriorityOfCommand;
   options.keys_of = KeysOfCommand;
   options.no_op = EncodeCommand(CommandKind::kLeaseExpire, "");

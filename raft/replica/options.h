@@ -33,6 +33,10 @@ struct ReplicaOptions {
   // The first election of a new cluster begins as soon as all founders are connected.
   bool hastens_first_election = false;
 
+  // A leader holds ordinary proposals until its last batch has committed, but at most for this time after
+  // that batch has left. 0: each turn makes a batch.
+  std::chrono::milliseconds max_batch_hold{0};
+
   // A request fails with kTimeout after this time plus two election timeouts.
   std::chrono::milliseconds request_timeout{5000};
 

@@ -67,6 +67,8 @@ class Replica final : public ReplicaEvents {
   void Tick();
   // As Core::deferrable_ticks(), but only a few while there are requests, and 0 if one waits for a tick.
   [[nodiscard]] int deferrable_ticks() const;
+  // If set, proposals wait for a turn at this time, unless a commit comes first.
+  [[nodiscard]] std::optional<MonotonicTime> next_turn_at() const { return admission_.held_until(); }
   // Changes whenever the log does, except when its start is released.
   [[nodiscard]] std::uint64_t log_changes() const { return log_changes_; }
 

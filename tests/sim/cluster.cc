@@ -55,6 +55,7 @@ MemberOptions Cluster::SmallOptions() {
   options.replica.core.max_append_entries = 8;
   options.replica.core.max_committed_bytes = 64;
   options.replica.max_sent_bytes = 256;
+  options.replica.max_batch_hold = std::chrono::milliseconds(3);
   options.log_segment_bytes = 16 << 10;
   options.database.batch_bytes = 2 << 10;
   options.database.store.key_index_bytes = 8 << 10;

@@ -451,11 +451,12 @@ TEST(Simulation, ReachesTheRareBranchesWithMoreSeeds) {
   std::map<std::string, std::uint64_t> hits;
   for (const Probe::Count& count : Probe::All()) hits[count.name] = count.hits;
   for (const char* name :
-       {"replica_forward_refused", "replica_forward_retried", "replica_lost_forward_retried",
-        "replica_read_round_slow", "replica_log_pinned_for_snapshot", "replica_snapshot_backed_off",
-        "reconcile_state_ahead_of_log", "append_cut_tail", "peer_needs_snapshot", "check_quorum_stepped_down",
-        "transfer_timed_out", "broken_stream_pre_vote", "replica_disk_stalled_hands_over",
-        "replica_append_dropped_for_backlog", "replica_throttled_for_a_follower"}) {
+       {"replica_forward_refused", "replica_proposals_wait_for_a_commit", "replica_forward_retried",
+        "replica_lost_forward_retried", "replica_read_round_slow", "replica_log_pinned_for_snapshot",
+        "replica_snapshot_backed_off", "reconcile_state_ahead_of_log", "append_cut_tail",
+        "peer_needs_snapshot", "check_quorum_stepped_down", "transfer_timed_out", "broken_stream_pre_vote",
+        "replica_disk_stalled_hands_over", "replica_append_dropped_for_backlog",
+        "replica_throttled_for_a_follower"}) {
     EXPECT_GT(hits[name], 0U) << name;
   }
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <fstream>
 #include <future>
 #include <utility>
 #include <vector>
@@ -12,23 +11,6 @@
 #include "raft/replica/runtime/inline_executor.h"
 
 namespace cairn::kv::api {
-
-std::chrono::nanoseconds RunQueueDelay() {
-  std::int64_t running = 0;
-  std::int64_t waiting = 0;
-  std::ifstream("/proc/thread-self/schedstat") >> running >> waiting;
-  return std::chrono::nanoseconds(waiting);
-}
-
-void RoundInterval::Update(Duration period) {
-  const bool loaded = peak_ >= kMinInFlight;
-  const auto peak = static_cast<std::int64_t>(std::exchange(peak_, 0));
-  const auto calls = static_cast<std::int64_t>(std::exchange(calls_, 0));
-  const Duration before = std::exchange(last_delay_, loaded ? run_queue_delay_() : Duration(0));
-  const bool cores_are_busy = before > Duration(0) && last_delay_ - before >= period / 20;
-  // A third of the time between a client's requests, which Little's law gives.
-  interval_ = cores_are_busy ? std::min<Duration>(kMax, period * peak / calls / 3) : Duration(0);
-}
 
 namespace {
 
@@ -100,7 +82,6 @@ void Poller::Run() {
   bool has_more_events = false;
   while (!ending_ || calls_ > 0) {
     if (!has_more_events && !http2_.has_turns() && !HasPacedWork()) {
-      if (round_interval_.get().count() > 0) std::this_thread::sleep_until(now + round_interval_.get());
       const bool is_idle =
           calls_ == 0 && !options_.on_tick && !http2_.holds_handshakes() && backend_.start_gate->is_open();
       loop_.RunOneUntil(is_idle ? next_tick + kIdleTickDelay : next_tick);
@@ -108,7 +89,6 @@ void Poller::Run() {
     has_more_events = loop_.RunReady();
     now = std::chrono::steady_clock::now();
     if (now >= next_tick) {
-      round_interval_.Update(now - next_tick + kTick);
       Tick(now);
       next_tick = now + kTick;
     }

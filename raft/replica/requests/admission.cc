@@ -22,6 +22,11 @@ constexpr std::size_t kMinLogWindow = 128 << 10;
 constexpr std::uint64_t kLogDelayMs = 50;
 constexpr std::uint64_t kLogDelayWithQuietFlowsMs = 3;
 
+// Proposals of this size gain nothing from a larger batch.
+constexpr std::size_t kLargeBatchBytes = 256 << 10;
+// Commits that take this long wait for a distant peer or a slow disk. Several batches must then be in flight.
+constexpr std::uint64_t kSlowCommitMs = 25;
+
 }  // namespace
 
 LeaderQueue::LeaderQueue(const ReplicaOptions& options, Core& core, const QuietFlows& quiet)
@@ -32,6 +37,7 @@ void LeaderQueue::Add(Priority priority, RoutedProposal proposal) {
   if (!LeadsIn(proposal.term)) return Reject(proposal, ProposeRejection::kNotLeader);
   Lane& lane = priority == Priority::kUrgent ? urgent_ : ordinary_;
   lane.forwarded_bytes += ForwardedBytesOf(proposal);
+  lane.payload_bytes += proposal.payload.size();
   // A member that names no flows gets the share of one connection.
   Flow flow = proposal.flow;
   if (flow.connection == 0) flow.connection = static_cast<std::uint32_t>(proposal.from.value());
@@ -50,13 +56,16 @@ void LeaderQueue::NewLeader() {
   window_.Reset();
   unapplied_.clear();
   unapplied_cost_ = 0;
+  held_until_.reset();
 }
 
 std::vector<RoutedProposal> LeaderQueue::Select(const Turn& turn) {
   UpdateWindow(turn);
   RejectForLoad(turn);
   std::vector<RoutedProposal> selected;
-  if (turn.too_far_behind) return selected;
+  held_until_ = HoldUntil(turn);
+  if (held_until_) CAIRN_PROBE("replica_proposals_wait_for_a_commit");
+  if (turn.too_far_behind || held_until_) return selected;
   // Reserve a share, so that urgent proposals cannot starve ordinary ones.
   const std::size_t reserved = turn.budget.entries / 4;
   LogBudget budget{.entries = turn.budget.entries - reserved};
@@ -67,11 +76,27 @@ std::vector<RoutedProposal> LeaderQueue::Select(const Turn& turn) {
   return selected;
 }
 
+// A batch costs every member wake-ups, packets and a sync, however few proposals it has. So the next one
+// leaves when the last has committed, which makes it as large as the load requires and carries the commit
+// index.
+std::optional<MonotonicTime> LeaderQueue::HoldUntil(const Turn& turn) const {
+  if (ordinary_.waiting.empty() || !urgent_.waiting.empty() || ordinary_.payload_bytes >= kLargeBatchBytes)
+    return std::nullopt;
+  // The core's index, since the turn's does not count the acknowledgements that have just arrived.
+  if (unapplied_.empty() || unapplied_.back().last <= core_.commit() || last_commit_ms_ >= kSlowCommitMs)
+    return std::nullopt;
+  const MonotonicTime end{unapplied_.back().sample.began.value() +
+                          static_cast<std::uint64_t>(options_.max_batch_hold.count())};
+  return turn.now < end ? std::optional(end) : std::nullopt;
+}
+
 void LeaderQueue::UpdateWindow(const Turn& turn) {
   auto batch = std::ranges::partition_point(
       unapplied_, [](const Batch& each) { return each.sample.committed.has_value(); });
-  for (; batch != unapplied_.end() && batch->last <= turn.committed; ++batch)
+  for (; batch != unapplied_.end() && batch->last <= turn.committed; ++batch) {
     batch->sample.committed = turn.now;
+    last_commit_ms_ = turn.now.value() - batch->sample.began.value();
+  }
   for (; !unapplied_.empty() && unapplied_.front().last <= turn.applied; unapplied_.pop_front()) {
     const DelayWindow::Sample& sample = unapplied_.front().sample;
     window_.Completed(sample, turn.now, quiet_.any() ? kLogDelayWithQuietFlowsMs : kLogDelayMs);
@@ -105,7 +130,7 @@ void LeaderQueue::SelectFrom(Lane& lane, LogBudget& budget, std::vector<RoutedPr
     if (&lane == &ordinary_ && in_flight >= window_.size() && !quiet_.Contains(lane.waiting.front().flow))
       return;
     const RoutedProposal& proposal = selected.emplace_back(lane.waiting.Pop());
-    lane.forwarded_bytes -= ForwardedBytesOf(proposal);
+    Removed(lane, proposal);
     budget.Take(proposal.payload.size());
     in_flight += proposal.cost;
   }
@@ -134,8 +159,14 @@ std::size_t LeaderQueue::Append(std::vector<RoutedProposal>& selected, const Tur
   return result.accepted;
 }
 
-void LeaderQueue::RejectRemoved(Lane& lane, const RoutedProposal& proposal, ProposeRejection reason) {
+void LeaderQueue::Removed(Lane& lane, const RoutedProposal& proposal) const {
+  CAIRN_ASSERT(lane.payload_bytes >= proposal.payload.size(), "waiting={}", lane.payload_bytes);
   lane.forwarded_bytes -= ForwardedBytesOf(proposal);
+  lane.payload_bytes -= proposal.payload.size();
+}
+
+void LeaderQueue::RejectRemoved(Lane& lane, const RoutedProposal& proposal, ProposeRejection reason) {
+  Removed(lane, proposal);
   Reject(proposal, reason);
 }
 

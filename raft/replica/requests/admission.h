@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -58,11 +59,14 @@ class LeaderQueue {
   // Rejected proposals are in no log. The caller must tell their members.
   [[nodiscard]] std::vector<Rejection> TakeRejections() { return std::exchange(rejections_, {}); }
   [[nodiscard]] bool has_ordinary() const { return !ordinary_.waiting.empty(); }
+  // If the last Select() has held proposals back for a larger batch, when the next one will take them.
+  [[nodiscard]] std::optional<MonotonicTime> held_until() const { return held_until_; }
 
  private:
   struct Lane {
     FairQueue<RoutedProposal> waiting{kCostQuantum};
     std::size_t forwarded_bytes = 0;  // Approximate memory use. PendingProposals bounds the local ones.
+    std::size_t payload_bytes = 0;    // Of all that wait.
   };
   struct Batch {
     Index last;
@@ -71,6 +75,8 @@ class LeaderQueue {
 
   void UpdateWindow(const Turn& turn);
   void RejectForLoad(const Turn& turn);
+  [[nodiscard]] std::optional<MonotonicTime> HoldUntil(const Turn& turn) const;
+  void Removed(Lane& lane, const RoutedProposal& proposal) const;
   // Moves proposals to `selected` and deducts them from `budget`.
   void SelectFrom(Lane& lane, LogBudget& budget, std::vector<RoutedProposal>& selected);
   void RejectRemoved(Lane& lane, const RoutedProposal& proposal, ProposeRejection reason);
@@ -85,8 +91,10 @@ class LeaderQueue {
   Lane ordinary_;
   DelayWindow window_;
   std::deque<Batch> unapplied_;
-  std::size_t unapplied_cost_ = 0;  // Sum over unapplied_.
-  std::uint64_t expired_at_ = 0;    // The tick of the last scan for deadlines.
+  std::size_t unapplied_cost_ = 0;    // Sum over unapplied_.
+  std::uint64_t expired_at_ = 0;      // The tick of the last scan for deadlines.
+  std::uint64_t last_commit_ms_ = 0;  // How long the latest committed batch has taken.
+  std::optional<MonotonicTime> held_until_;
   std::vector<Rejection> rejections_;
 };
 
@@ -122,6 +130,7 @@ class Admission {
   // Call when the term or the leader has changed. Ends any backoff.
   void NewLeader();
   [[nodiscard]] bool IsPaused(std::uint64_t tick) const { return tick < paused_until_; }
+  [[nodiscard]] std::optional<MonotonicTime> held_until() const { return leader_queue_.held_until(); }
 
   // Returns whether a message was sent, in which case the caller must flush the peer port.
   [[nodiscard]] bool Admit(const Turn& turn);

@@ -91,6 +91,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   void Deliver(event::BeginStop& e);
   void Tick();
   void RunDeferredTicks();
+  [[nodiscard]] NodeClock::Time NextTurn() const;
   [[nodiscard]] int DeferrableTicks() const { return stop_by ? 0 : replica->deferrable_ticks(); }
   // kOnChange publishes only if the term, the leader or the log changed. Other fields may lag by a few ticks.
   enum class Publishing : std::uint8_t { kOnChange, kAlways };
@@ -125,6 +126,7 @@ struct ReplicaRuntime::State final : TurnRunner {
   // Accessed only within a turn, from Start() until the replica thread is joined.
   std::unique_ptr<Replica> replica;
   TickSchedule plan{clock->Now(), options.tick};
+  NodeClock::Time sleeps_until;  // The replica thread, unless an event wakes it.
   ReplicaEvents* events = nullptr;
   std::optional<NodeClock::Time> stop_by;
   EntryId reported_flush;
@@ -140,7 +142,8 @@ struct ReplicaRuntime::State final : TurnRunner {
 void ReplicaRuntime::State::Loop() {
   while (true) {
     const NodeClock::Time due = clock->ToMachineTime(plan.next());
-    Inbox::Batch batch = inbox.Take(due);
+    const NodeClock::Time wake_at = clock->ToMachineTime(sleeps_until = NextTurn());
+    Inbox::Batch batch = inbox.Take(wake_at);
     RunDeferredTicks();
     Deliver(std::move(batch));
     const NodeClock::Time now = clock->Now();
@@ -176,8 +179,16 @@ void ReplicaRuntime::State::MaybeTakeTurn() {
   Deliver(*std::move(batch));
   replica->Run(ToMonotonic(clock->Now()));
   Publish(Publishing::kOnChange);
-  if (plan.deferred() > 0 && plan.deferred() > DeferrableTicks()) inbox.Add(event::WakeUp{});
+  const bool oversleeps = replica->next_turn_at() && NextTurn() < sleeps_until;
+  if (oversleeps || (plan.deferred() > 0 && plan.deferred() > DeferrableTicks())) inbox.Add(event::WakeUp{});
   inbox.EndTurn();
+}
+
+// When the replica thread must run without an event. A replica that has failed runs no turns.
+NodeClock::Time ReplicaRuntime::State::NextTurn() const {
+  const std::optional<MonotonicTime> held = replica->failure().ok() ? replica->next_turn_at() : std::nullopt;
+  return held ? std::min(plan.next(), NodeClock::Time(std::chrono::milliseconds(held->value())))
+              : plan.next();
 }
 
 // Before the turn's events, so that no timer that these start counts earlier time.
