@@ -54,7 +54,8 @@ def insist(endpoint: str, method: str, request: dict[str, Any]) -> Any:
 def add_one(endpoint: str, name: str) -> None:
     lock, counter = encode(f"locks/{name}"), encode(f"counters/{name}")
     lease = call(endpoint, "lease/grant", {"TTL": 1})["ID"]
-    taken = call(endpoint, "kv/txn", {"compare": [created_at(lock, 0)], "success": [{"request_put": {"key": lock, "lease": lease}}]})
+    claim = {"request_put": {"key": lock, "lease": lease}}
+    taken = call(endpoint, "kv/txn", {"compare": [created_at(lock, 0)], "success": [claim]})
     if taken.get("succeeded"):
         seen = value_of(call(endpoint, "kv/range", {"key": counter}).get("kvs", [{}])[0])
         time.sleep(0.3)  # The work that the lock is for.

@@ -42,8 +42,8 @@ class UserFixture(unittest.TestCase):
         return result.stdout + (result.stderr if code else "")
 
     def start(self, *arguments, **options):
-        return self.enterContext(subprocess.Popen([*AS_USER, "cairnctl", *map(str, arguments)], env=self.environment, cwd=self.home,
-                                                  stdout=subprocess.PIPE, text=True, **options))
+        return self.enterContext(subprocess.Popen([*AS_USER, "cairnctl", *map(str, arguments)], env=self.environment,
+                                                  cwd=self.home, stdout=subprocess.PIPE, text=True, **options))
 
     def processes(self):
         """All that this test has started, by their working directory."""
@@ -65,7 +65,8 @@ class RunTest(UserFixture):
         self.ctl("context", "add", "production", "--endpoints", "127.0.0.1:1")
         self.ctl("context", "use", "production")
         self.environment |= {"ETCDCTL_USER": "other:secret", "ETCD_DATA_DIR": "mine"}
-        script = "cairnctl put k v && etcdctl get k && echo $ETCD_DATA_DIR && cairnctl member list | grep -c started; sleep 100 & exit 7"
+        script = "cairnctl put k v && etcdctl get k && echo $ETCD_DATA_DIR && " \
+                 "cairnctl member list | grep -c started; sleep 100 & exit 7"
         for flags in ([], ["--secure"], ["--faults"]):
             self.assertEqual(self.ctl("cluster", "run", *flags, "--", "sh", "-c", script, code=7), "OK\nk\nv\nmine\n3\n")
             self.assertEqual(self.leftovers(), [])
@@ -199,8 +200,8 @@ class FaultsTest(UserFixture):
         self.up()
         node = next(each for each in self.processes() if each[1] == "cairnd")
         os.kill(node[0], signal.SIGTERM)
-        wait_for(lambda: "stopped" in run_program(*AS_USER, "cairnctl", "cluster", "status", code=None, env=self.environment).stdout,
-                 "the node to stop")
+        status = [*AS_USER, "cairnctl", "cluster", "status"]
+        wait_for(lambda: "stopped" in run_program(*status, code=None, env=self.environment).stdout, "the node to stop")
         self.ctl("cluster", "heal")
         self.assertEqual(self.ctl("cluster", "status").count("running"), 3)
 
@@ -229,8 +230,8 @@ class FaultsTest(UserFixture):
     def test_sigkill_of_a_command_at_any_moment_leaves_a_cluster_that_heals(self):
         self.addCleanup(self.ctl, "cluster", "down")
         moments = random.Random(110)
-        commands = (["up", "--port=0", "--faults"], ["isolate", 1], ["pause", 2], ["slow", 3, "--disk=50ms"], ["kill", 1], ["heal"],
-                    ["restart", 2], ["down"])
+        commands = (["up", "--port=0", "--faults"], ["isolate", 1], ["pause", 2], ["slow", 3, "--disk=50ms"], ["kill", 1],
+                    ["heal"], ["restart", 2], ["down"])
         for command in commands * 2:
             interrupted = self.start("cluster", *command, stderr=subprocess.DEVNULL)
             time.sleep(moments.uniform(0, 0.6) ** 3 + 0.005)

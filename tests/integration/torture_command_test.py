@@ -23,7 +23,8 @@ class TortureCommandTest(unittest.TestCase):
         self.folder = self.directory / "run"
 
     def torture(self, *arguments, code):
-        return run_program(BIN / "cairn-torture", "run", "--out", self.folder, *arguments, code=code, cwd=self.directory, timeout=300)
+        return run_program(BIN / "cairn-torture", "run", "--out", self.folder, *arguments, code=code, cwd=self.directory,
+                           timeout=300)
 
     def records(self, name):
         return [json.loads(line) for line in (self.folder / f"{name}.jsonl").read_text().splitlines()]
@@ -60,7 +61,8 @@ class TortureCommandTest(unittest.TestCase):
         self.assertEqual((self.folder / "report.html").read_text().count("</script>"), 2)
 
     def test_a_command_that_ends_before_a_fault_proves_nothing(self):
-        self.assertRegex(self.torture("--", "true", code=1).stdout, r"\AVOID: .*no fault of --nemesis all .* before the command ended")
+        run = self.torture("--", "true", code=1)
+        self.assertRegex(run.stdout, r"\AVOID: .*no fault of --nemesis all .* before the command ended")
 
     def test_a_command_that_cannot_run_is_an_error(self):
         self.assertIn("cannot run no-such-program", self.torture("--", "no-such-program", code=2).stderr)
@@ -76,7 +78,8 @@ class TortureCommandTest(unittest.TestCase):
         self.assertIn("| stopped", self.torture("--time=1s", "--nemesis=none", "--", "sh", "-c", script, child, code=0).stderr)
 
     def test_each_fault_that_is_named_is_injected_however_short_the_run(self):
-        self.torture("--time=1s", "--nemesis=kill,pause,partition", "--workload=register", "--min-rate=1", "--max-rate=50", code=0)
+        self.torture("--time=1s", "--nemesis=kill,pause,partition", "--workload=register", "--min-rate=1", "--max-rate=50",
+                     code=0)
         self.assertEqual({fault["fault"].split("-")[0] for fault in self.records("faults")}, {"kill", "pause", "partition"})
 
     def test_the_printed_command_works_when_pasted(self):

@@ -276,7 +276,7 @@ absl::StatusOr<StartedSupervisor> StartSupervisor(const ClusterLayout& layout, C
     _exit(EXIT_SUCCESS);
   }
   other_end.reset();
-  const absl::Status opened = ReceiveResponse(started.lifeline.get()).status();
+  absl::Status opened = ReceiveResponse(started.lifeline.get()).status();
   if (opened.ok()) return started;
   if (!absl::IsAborted(opened)) waitpid(started.pid, nullptr, 0);
   return opened;
