@@ -24,7 +24,7 @@ absl::Status ArchiveDestination::Set(State state) const {
 }
 
 std::vector<std::string> ArchiveDestination::flags() const {
-  return {"--archive=" + directory_ + "/link", "--archive-key-file=" + directory_ + "/key"};
+  return {"--archive=" + directory_ + "/link", key_flag()};
 }
 
 }  // namespace cairn::jepsen

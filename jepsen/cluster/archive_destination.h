@@ -25,6 +25,8 @@ class ArchiveDestination {
   absl::Status Set(State state) const;
   // For cairnd and cairnctl.
   std::vector<std::string> flags() const;
+  // The one of them that scheduled backups need too, since the archive's key encrypts them.
+  [[nodiscard]] std::string key_flag() const { return "--archive-key-file=" + directory_ + "/key"; }
 
  private:
   std::string directory_;

@@ -65,16 +65,20 @@ absl::StatusOr<pb::RangeResponse> ReadAllKeys(TortureCluster& cluster, std::int6
                                               {.timeout = kTimeout, .attempt_timeout = kTimeout});
 }
 
-absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string output,
-                         Cairnctl(cluster).Run({"snapshot", "status", path, "-w", "json"}));
+absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path,
+                                             const std::vector<std::string>& flags) {
+  std::vector<std::string> command = {"snapshot", "status", path, "-w", "json"};
+  command.append_range(flags);
+  CAIRN_ASSIGN_OR_RETURN(const std::string output, Cairnctl(cluster).Run(command));
   // The output may have a warning too.
   std::istringstream status(output.substr(std::min(output.find('{'), output.size())));
   try {
     nlohmann::json fields;
     status >> fields;
-    return SavedSnapshot{
-        .path = path, .revision = fields.at("revision"), .end = std::chrono::steady_clock::now()};
+    return SavedSnapshot{.path = path,
+                         .revision = fields.at("revision"),
+                         .flags = flags,
+                         .end = std::chrono::steady_clock::now()};
   } catch (const nlohmann::json::exception& error) {
     return absl::InternalError(fmt::format("cannot read the status of {}: {}", path, error.what()));
   }

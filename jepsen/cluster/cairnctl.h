@@ -32,6 +32,7 @@ class Cairnctl {
 struct SavedSnapshot {
   std::string path;
   std::int64_t revision = 0;
+  std::vector<std::string> flags = {};   // Those that cairnctl needs to read it.
   std::optional<std::size_t> node = {};  // The member that served it, if known.
   std::chrono::steady_clock::time_point start = {};
   std::chrono::steady_clock::time_point end = {};
@@ -48,7 +49,8 @@ absl::StatusOr<kv::client::pb::RangeResponse> ReadAllKeys(TortureCluster& cluste
 
 // Replaces the member's previous snapshot. Unavailable if it gives none.
 absl::StatusOr<SavedSnapshot> SaveSnapshot(TortureCluster& cluster, std::size_t node);
-absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path);
+absl::StatusOr<SavedSnapshot> VerifySnapshot(const TortureCluster& cluster, const std::string& path,
+                                             const std::vector<std::string>& flags = {});
 // Replaces the data of all members by `snapshot restore ARGUMENTS`, and waits until they serve. REQUIRES:
 // none runs.
 absl::Status RestoreCluster(TortureCluster& cluster, const std::vector<std::string>& arguments);

@@ -69,7 +69,9 @@ absl::Status RestoreCheck::CheckArchive(const State& expected) {
 }
 
 absl::Status RestoreCheck::CheckSnapshot(const SavedSnapshot& snapshot) {
-  const absl::StatusOr<State> restored = Restore({snapshot.path, "--bump-revision=0"}, snapshot.revision);
+  std::vector<std::string> arguments = {snapshot.path, "--bump-revision=0"};
+  arguments.append_range(snapshot.flags);
+  const absl::StatusOr<State> restored = Restore(arguments, snapshot.revision);
   if (!restored.ok()) return Annotate(restored.status(), snapshot.path);
   ++files_;
   if (serializable_ != nullptr) {
@@ -98,7 +100,8 @@ absl::Status RestoreCheck::CheckBackups(const std::string& directory) {
     // Retention spares a renamed backup, but may have deleted it already.
     const std::string kept = fmt::format("{}/kept-{}", directory, path.filename().string());
     if (path.extension() != ".db" || !files::Rename(path, kept).ok()) continue;
-    CAIRN_ASSIGN_OR_RETURN(const SavedSnapshot backup, VerifySnapshot(cluster_, kept));
+    CAIRN_ASSIGN_OR_RETURN(const SavedSnapshot backup,
+                           VerifySnapshot(cluster_, kept, {cluster_.archive().key_flag()}));
     CAIRN_RETURN_IF_ERROR(CheckSnapshot(backup));
   }
   return absl::OkStatus();

@@ -30,6 +30,7 @@ constexpr Nanoseconds kDrainTime = 1'000'000'000;
 
 // Not only its process group: timeout(1) and many test runners begin groups of their own.
 void SignalSession(pid_t leader, int signal) {
+  kill(leader, signal);  // First, or it might take the end of a child for the end of its work.
   std::error_code error;
   for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
        entry.increment(error)) {
@@ -37,7 +38,6 @@ void SignalSession(pid_t leader, int signal) {
     if (absl::SimpleAtoi(entry->path().filename().string(), &pid) && pid != leader && getsid(pid) == leader)
       kill(pid, signal);
   }
-  kill(leader, signal);
 }
 
 // Leaves the process a zombie, so that its number still names its session.

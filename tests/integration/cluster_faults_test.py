@@ -84,6 +84,7 @@ class RunTest(UserFixture):
         self.assertEqual(self.leftovers(), [])
 
     def test_a_signal_reaches_the_command_while_its_cluster_still_serves(self):
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # A shell cannot trap a signal that it finds ignored.
         script = "trap 'cairnctl put last words; exit 3' TERM INT; echo ready; sleep 100 & wait"
         for send in (lambda pid: os.kill(pid, signal.SIGINT), lambda pid: os.killpg(pid, signal.SIGTERM)):
             run = self.start("cluster", "run", "--", "sh", "-c", script, start_new_session=True)

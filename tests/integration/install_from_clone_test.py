@@ -31,7 +31,7 @@ class InstallFromCloneTest(package_test.PackageTest):
         cluster = [self.prefix / "bin/cairnctl", "cluster"]
         self.addCleanup(run, *cluster, "down", "--dir", self.work)
         run(*cluster, "up", "--dir", self.work, "--port", free_base_port(), "--regions")
-        self.assertIn("through the proxy", run(*cluster, "status", "--dir", self.work))
+        self.assertIn("regions: 60 ms apart", run(*cluster, "status", "--dir", self.work))
 
 
 if __name__ == "__main__":
