@@ -170,6 +170,8 @@ using Clock = std::chrono::steady_clock;
 
 // Finding a dialer takes time, and a burst of them must not stop the open connections.
 constexpr int kMaxAcceptsPerRound = 8;
+// In flight in each direction of a connection, about as much as with TCP.
+constexpr std::size_t kPipeBytes = 4 << 20;
 
 UniqueFd MakeSocket() {
   const int made = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -190,9 +192,8 @@ void Reset(UniqueFd& socket) {
 
 }  // namespace
 
-Network::Network(std::size_t nodes, std::uint64_t seed, std::size_t buffer_bytes)
+Network::Network(std::size_t nodes, std::uint64_t seed)
     : nodes_(nodes),
-      buffer_bytes_(buffer_bytes),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       proxies_(nodes),
       rules_((nodes + 1) * (nodes + 1)),
@@ -334,8 +335,8 @@ void Network::Dial(Connection& connection) const {
   const sockaddr_in address = Loopback(connection.target_port);
   [[maybe_unused]] const int in_flight =
       connect(connection.target.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
-  connection.out.emplace(connection.dialer.get(), connection.target.get(), buffer_bytes_);
-  connection.in.emplace(connection.target.get(), connection.dialer.get(), buffer_bytes_);
+  connection.out.emplace(connection.dialer.get(), connection.target.get(), kPipeBytes);
+  connection.in.emplace(connection.target.get(), connection.dialer.get(), kPipeBytes);
 }
 
 void Network::Relay(Connection& connection, Link::Time now) {

@@ -85,8 +85,7 @@ class DialerSearch {
 // Owns one thread. Thread-safe, except for the constructor and Open().
 class Network final : public Links {
  public:
-  // `buffer_bytes` may be in flight in each direction of a connection; by default about as much as with TCP.
-  Network(std::size_t nodes, std::uint64_t seed, std::size_t buffer_bytes = 4 << 20);
+  Network(std::size_t nodes, std::uint64_t seed);
   ~Network() override;
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
@@ -137,7 +136,6 @@ class Network final : public Links {
   void WaitForEvents();
 
   const std::size_t nodes_;
-  const std::size_t buffer_bytes_;
   const UniqueFd wake_;  // An eventfd.
   std::atomic<bool> stop_ = false;
   std::vector<Proxy> proxies_;
