@@ -90,6 +90,14 @@ namespace {
 
 std::atomic<rocksdb::Env*> env_for_tests = nullptr;
 
+// An append to the MANIFEST that a power loss has torn could not be told from damage. A new MANIFEST is synced
+// before CURRENT names it.
+void RewriteManifestAtEachChange(auto& options) {
+  options.max_manifest_file_size = 1;
+  // Later versions of RocksDB would raise that limit.
+  if constexpr (requires { options.max_manifest_space_amp_pct; }) options.max_manifest_space_amp_pct = 0;
+}
+
 void ShrinkFamily(std::size_t table_bytes, rocksdb::ColumnFamilyOptions& family,
                   rocksdb::BlockBasedTableOptions& table) {
   family.write_buffer_size = table_bytes;
@@ -212,7 +220,7 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   // Preallocation reserves a memtable's size per file, and freeing the excess delays the Raft log's syncs.
   result.allow_fallocate = false;
   result.info_log = MakeRocksLog(options.on_warning);
-  result.max_manifest_file_size = options.merge_bytes / 8;
+  RewriteManifestAtEachChange(result);
   result.stats_dump_period_sec = 0;
   result.stats_persist_period_sec = 0;
   // Only FlushAll() promises durability, so closing behaves like a crash, in tests too.
@@ -220,7 +228,6 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   if (HasTinySizes(options)) {
     result.max_open_files = 42;
     result.table_cache_numshardbits = 1;
-    result.max_manifest_file_size = 64 * options.memtable_bytes;
   }
   return result;
 }

@@ -137,6 +137,27 @@ TEST_F(DiskErrors, AFailedFsyncStopsWritesUntilReopening) {
   ExpectEachFailureStopsWrites(Io::kSync, EIO, absl::StatusCode::kInternal);
 }
 
+TEST_F(DiskErrors, APowerLossWhileTheManifestIsWrittenIsNoDamage) {
+  for (int round = 0; round < 20; ++round) {
+    ASSERT_EQ(PutAndFlush("flushed"), absl::OkStatus());
+    {
+      // The MANIFEST names each table's first and last key, so this record has several sectors.
+      const std::unique_ptr<WriteBatch> batch = kv_->NewBatch();
+      batch->Put(Family::kLease, std::string(1000, 'k'), "");
+      ASSERT_EQ(kv_->Write(*batch), absl::OkStatus());
+    }
+    disk_.SetPolicy([](Io io, const std::string& path) {
+      return io == Io::kSync && path.contains("/MANIFEST") ? EIO : 0;
+    });
+    ASSERT_FALSE(PutAndFlush("in doubt").ok());
+    kv_.reset();
+    disk_.SetPolicy({});
+    disk_.LosePower();
+    ASSERT_EQ(Reopen(), absl::OkStatus());
+    EXPECT_TRUE(Get().value() == "flushed" || Get().value() == "in doubt");
+  }
+}
+
 TEST_F(DiskErrors, AFlushWithoutSpaceStopsWritesUntilReopening) {
   ExpectEachFailureStopsWrites(Io::kWrite, ENOSPC, absl::StatusCode::kResourceExhausted);
 }

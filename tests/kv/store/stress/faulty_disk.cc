@@ -248,8 +248,14 @@ void UnsyncedChanges::Lose(Rng& rng) {
   const absl::MutexLock lock(&mu_);
   for (const auto& [path, file] : std::exchange(files_, {})) {
     if (file == nullptr || file->synced == file->size || !std::filesystem::exists(path)) continue;
-    file->size = rng.Between(file->synced, file->size);
+    if (rng.Chance(1, 2)) file->size = rng.Between(file->synced, file->size);
     std::filesystem::resize_file(path, file->size);
+    constexpr std::uint64_t kSectorBytes = 512;
+    std::fstream bytes(path);
+    for (std::uint64_t at = file->synced, end = 0; at < file->size; at = end) {
+      end = std::min(file->size, (at / kSectorBytes + 1) * kSectorBytes);
+      if (rng.Chance(1, 3)) bytes.seekp(static_cast<std::streamoff>(at)) << std::string(end - at, '\0');
+    }
   }
   for (auto& [directory, names] : std::exchange(names_, {})) {
     for (const std::size_t kept = rng.Between(0, names.size()); names.size() > kept; names.pop_back()) {
