@@ -215,6 +215,7 @@ void ReplicaRuntime::State::Deliver(event::BeginStop& e) {
 
 void ReplicaRuntime::State::Tick() {
   replica->Tick();
+  apply_worker.Tick();
   // The store flushes in the background without a completion callback, so poll it.
   const EntryId flushed = machine.flushed();
   if (flushed.index > reported_flush.index) {
@@ -399,7 +400,8 @@ void ReplicaRuntime::OnLogPersisted(WriteNumber number) {
 }
 
 void ReplicaRuntime::OnApplied(Index index) {
-  InlineExecutor executor;
+  std::optional<InlineExecutor> executor;
+  if (!InlineExecutor::ExistsOnThisThread()) executor.emplace();
   state_->inbox.Add(event::Applied{.index = index});
 }
 

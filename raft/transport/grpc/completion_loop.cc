@@ -210,7 +210,14 @@ grpc::CompletionQueue::NextStatus CompletionLoop::CompleteNext(gpr_timespec dead
 void CompletionLoop::Run() {
   t_running_loop = this;
   std::optional<InlineExecutor> executor;
-  if (kind_ == Kind::kPeerStreams) executor.emplace();
+  if (kind_ == Kind::kPeerStreams) {
+    executor.emplace([this](std::chrono::milliseconds max_wait) {
+      CompleteNext(
+          gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(max_wait.count(), GPR_TIMESPAN)));
+      RunDueTimers();
+      RunAfterReplicaTurn();
+    });
+  }
   int events = 0;
   bool draining = false;  // Handling events that arrived while parked.
   while (true) {
@@ -228,6 +235,7 @@ void CompletionLoop::Run() {
       executor->TakeTurn();
     }
     if (!executor || !executor->has_scheduled_turn()) RunAfterReplicaTurn();
+    if (executor) executor->RunBlockingWork();
     if (after_poll_) after_poll_();
   }
 }

@@ -81,7 +81,10 @@ struct RecordingPeers final : PeerPort {
 
 struct TestMachine final : StateMachine {
   SnapshotMeta recovered() const override { return {}; }
-  absl::Status Apply(std::span<ApplyItem>) override { return applying; }
+  absl::Status Apply(std::span<ApplyItem> items) override {
+    if (on_apply) on_apply(items);
+    return applying;
+  }
   void StartFlush() override {}
   EntryId flushed() const override { return flushed_id; }
   std::uint64_t unflushed_bytes() const override { return unflushed; }
@@ -97,6 +100,7 @@ struct TestMachine final : StateMachine {
   absl::Status Install(std::unique_ptr<SnapshotSink>) override { return absl::OkStatus(); }
 
   absl::Status applying;  // The result of Apply().
+  std::function<void(std::span<ApplyItem>)> on_apply;
   EntryId flushed_id;
   std::uint64_t unflushed = 0;
   bool lags = false;

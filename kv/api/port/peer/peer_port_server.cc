@@ -2,6 +2,8 @@
 
 #include <absl/functional/function_ref.h>
 
+#include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <memory>
@@ -24,6 +26,10 @@
 namespace cairn::kv::api {
 namespace {
 
+constexpr std::chrono::milliseconds kPeerTick{500};  // For keepalives and deadlines.
+// A pass delivers one message of each stream. The replica takes its turn after at most this many.
+constexpr int kPassesPerRound = 32;
+
 // The thread of the peer port. One mutex guards its connections, so that another thread can write a frame
 // without waking this one. The transport is never called under that mutex, and no other thread waits for it.
 class PeerLoop {
@@ -42,22 +48,26 @@ class PeerLoop {
 
  private:
   void Loop();
-  [[nodiscard]] bool IsOwnThread() const { return std::this_thread::get_id() == thread_.id(); }
+  // Waits for events until `deadline`, unless there is work, and handles them.
+  void Poll(EventLoop::Clock::time_point deadline);
+  [[nodiscard]] bool IsOwnThread() const { return std::this_thread::get_id() == polling_thread_; }
   [[nodiscard]] bool HasWork() const { return http2_.has_turns() || !deferred_.empty(); }
+  [[nodiscard]] bool IsBusy();  // Takes the mutex.
   void RunTurns();
 
   std::mutex mutex_;
   EventLoop events_{&mutex_};
   Http2Server http2_;
   std::vector<EventLoop::Job> deferred_;
-  std::vector<EventLoop::Job> running_;  // The loop's thread only.
+  // The loop's thread is `thread_`, or its stand-in while that applies a slow batch.
+  std::atomic<std::thread::id> polling_thread_;
+  // The loop's thread only.
+  std::vector<EventLoop::Job> running_;
+  EventLoop::Clock::time_point next_tick_ = EventLoop::Clock::now() + kPeerTick;
+  bool has_events_ = false;
   bool ending_ = false;
   Thread thread_;  // Last.
 };
-
-constexpr std::chrono::milliseconds kPeerTick{500};  // For keepalives and deadlines.
-// A pass delivers one message of each stream. The replica takes its turn after at most this many.
-constexpr int kPassesPerRound = 32;
 
 PeerLoop::PeerLoop(Http2Port& port, CallReceiver& receiver)
     : http2_(port, events_, receiver), thread_("cairn-peer-port", [this] { Loop(); }) {}
@@ -100,24 +110,33 @@ void PeerLoop::RunTurns() {
   }
 }
 
+bool PeerLoop::IsBusy() {
+  const std::lock_guard lock(mutex_);
+  return has_events_ || HasWork();
+}
+
+void PeerLoop::Poll(EventLoop::Clock::time_point deadline) {
+  polling_thread_ = std::this_thread::get_id();
+  if (!IsBusy()) events_.RunOneUntil(std::min(deadline, next_tick_));
+  // Before the poll, so that a pause of this thread does not count as a peer's silence.
+  const auto now = EventLoop::Clock::now();
+  has_events_ = events_.RunReady();
+  RunTurns();
+  if (now < next_tick_) return;
+  const std::lock_guard lock(mutex_);
+  http2_.Tick(now);
+  next_tick_ = now + kPeerTick;
+}
+
 void PeerLoop::Loop() {
-  raft::InlineExecutor executor;
+  raft::InlineExecutor executor(
+      [this](std::chrono::milliseconds max_wait) { Poll(EventLoop::Clock::now() + max_wait); });
   BatchScheduling scheduling;
-  auto next_tick = EventLoop::Clock::now() + kPeerTick;
-  for (bool has_work = false; has_work || !ending_;) {
-    if (!has_work) events_.RunOneUntil(next_tick);
-    // Before the poll, so that a pause of this thread does not count as a peer's silence.
-    const auto now = EventLoop::Clock::now();
-    has_work = events_.RunReady();
-    RunTurns();
+  while (!ending_ || IsBusy()) {
+    Poll(next_tick_);
     executor.TakeTurn();
-    scheduling.Update(now);
-    const std::lock_guard lock(mutex_);
-    if (now >= next_tick) {
-      http2_.Tick(now);
-      next_tick = now + kPeerTick;
-    }
-    has_work |= HasWork();
+    executor.RunBlockingWork();
+    scheduling();
   }
 }
 

@@ -18,6 +18,8 @@
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/replica/restart.h"
+#include "raft/replica/runtime/inline_executor.h"
+#include "tests/eventually.h"
 #include "tests/raft/replica/one_replica.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/toy_machine.h"
@@ -387,6 +389,38 @@ TEST(ReplicaRuntime, AForwardThatComesAfterTheStopIsRejected) {
   EXPECT_EQ(rejected.term, Term{3});
   EXPECT_EQ(rejected.proposals, std::vector{id});
   EXPECT_FALSE(rejected.overloaded);
+}
+
+TEST(ReplicaRuntime, AHeldBatchLeavesWithoutAnEventOrATick) {
+  TestMachine machine;
+  FirstMember first;
+  first.options.tick = first.options.request_timeout = first.options.snapshot_interval =
+      std::chrono::hours(1);
+  first.options.max_batch_hold = std::chrono::milliseconds(20);
+  RestoredState restored;
+  restored.base.config.voters = {NodeId{1}, NodeId{2}};
+  RecordingPeers peers;
+  ReplicaRuntime runtime(
+      first.options, std::move(restored), std::move(first.log.log), machine,
+      [](const Membership&) { return std::vector<PeerPort::Peer>(); }, nullptr);
+  runtime.Start(peers);
+  runtime.OnPeerMessages(NodeId{2}, {RaftMessage{.term = Term{1}, .body = TimeoutNow{}}});
+  ASSERT_TRUE(Eventually([&] {
+    runtime.OnPeerMessages(NodeId{2}, {RaftMessage{.term = Term{2}, .body = VoteReply{.granted = true}}});
+    return runtime.status().is_leader();
+  }));
+  // The peer acknowledges nothing. Every other proposal takes its turn inline, while the replica thread
+  // sleeps.
+  for (int i = 0; i < 6; ++i) {
+    const Index before = runtime.status().last;
+    {
+      std::optional<InlineExecutor> executor;
+      if (i % 2 == 1) executor.emplace();
+      runtime.Propose(Payload::FromString("c"), [](const auto& /*result*/) {});
+    }
+    ASSERT_TRUE(Eventually([&] { return runtime.status().last > before; }));
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));  // Lets the log's event pass.
+  }
 }
 
 TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
