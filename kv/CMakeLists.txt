@@ -28,7 +28,7 @@ cairn_library(cairn_store
           lease/expiry.cc lease/lease_clock.cc lease/lease_table.cc lease/lease_tail.cc lease/lessor.cc lease/promises.cc
           lease/renewals.cc lease/session_table.cc
           store/range/range_cursor.cc store/range/range_iterator.cc store/range/range_query.cc store/range/range_response.cc
-          store/range/scratch_file.cc store/range/sorted_runs.cc
+          store/range/scratch_file.cc store/range/sorted_runs.cc store/range/sparse_ranges.cc
           store/response/response_memory.cc store/response/spill_files.cc
           store/attached_keys.cc store/compare.cc store/deletion_price.cc store/digest.cc store/generation.cc
           store/history_scans.cc
@@ -43,7 +43,7 @@ cairn_library(cairn_store
           store/rocksdb/atomic_flush.cc store/rocksdb/compaction_backlog.cc store/rocksdb/merge_space.cc
           store/rocksdb/paced_writes.cc store/rocksdb/rocks_bulk_write.cc store/rocksdb/rocks_directory.cc
           store/rocksdb/rocks_errors.cc store/rocksdb/rocks_kv.cc store/rocksdb/rocks_options.cc
-          store/rocksdb/rocks_tables.cc
+          store/rocksdb/rocks_tables.cc store/rocksdb/table_pacer.cc
           store/schema/auth_rows.cc store/schema/cluster_rows.cc store/schema/follow_rows.cc
           store/schema/lease_rows.cc store/schema/schema.cc store/schema/session_rows.cc store/schema/stored_responses.cc
           store/schema/version_rows.cc

@@ -21,21 +21,23 @@ class AttachedKeyScan {
       : view_(view), id_(id), limits_(limits), budget_(KeyBudget::kUnlimited, limits.cancelled) {}
 
   absl::StatusOr<std::vector<std::string>> Run() && {
-    CAIRN_RETURN_IF_ERROR(ScanRows());
-    const std::size_t in_order = keys_.size();
     CAIRN_RETURN_IF_ERROR(ScanLaterChanges());
-    if (keys_.size() == in_order) return std::move(keys_);
+    const bool in_order = keys_.empty();
+    CAIRN_RETURN_IF_ERROR(ScanRows());
+    if (in_order) return std::move(keys_);
     std::sort(keys_.begin(), keys_.end());
     keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
     return std::move(keys_);
   }
 
  private:
+  // A row is written together with its key's change, so without later changes the rows are the view's.
   absl::Status ScanRows() {
     const CursorBounds rows = schema::AttachedRows(id_);
     const auto cursor = view_.kv().NewCursor(Family::kLease, rows, view_.snapshot());
     for (cursor->Seek(rows.lower); cursor->Valid(); cursor->Next()) {
-      CAIRN_RETURN_IF_ERROR(AddIfAttached(schema::AttachedKey(cursor->key())));
+      const std::string_view key = schema::AttachedKey(cursor->key());
+      CAIRN_RETURN_IF_ERROR(has_later_changes_ ? AddIfAttached(key) : Add(key));
     }
     return cursor->status();
   }
@@ -48,6 +50,7 @@ class AttachedKeyScan {
     const auto cursor =
         view_.kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt}, view_.snapshot());
     for (cursor->Seek(from); cursor->Valid(); cursor->Next()) {
+      has_later_changes_ = true;
       CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
       if (!change.previous || change.previous->main > view_.current()) continue;
       const std::optional<KeyValueView> record = DecodeKeyValue(change.record);
@@ -61,7 +64,11 @@ class AttachedKeyScan {
     if (!budget_.TryConsume()) return errors::WouldBlock();
     CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
                            view_.Lookup(key, schema::EndOf(view_.current())));
-    if (!live || live->lease != id_) return absl::OkStatus();
+    return live && live->lease == id_ ? Add(key) : absl::OkStatus();
+  }
+
+  absl::Status Add(std::string_view key) {
+    if (budget_.IsCancelled()) return errors::WouldBlock();
     bytes_ += key.size() + sizeof(std::string);
     if (bytes_ > limits_.max_bytes) {
       return absl::ResourceExhaustedError(fmt::format(
@@ -75,6 +82,7 @@ class AttachedKeyScan {
   const LeaseId id_;
   const ReadLimits& limits_;
   KeyBudget budget_;
+  bool has_later_changes_ = false;  // The snapshot is ahead of the view's revision.
   std::vector<std::string> keys_;
   std::size_t bytes_ = 0;  // Size of `keys_`.
 };

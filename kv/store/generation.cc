@@ -12,6 +12,7 @@
 #include "kv/store/count/rank_cache.h"
 #include "kv/store/count/stored_ranks.h"
 #include "kv/store/index/index_writer.h"
+#include "kv/store/range/sparse_ranges.h"
 #include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/follow_rows.h"
 #include "kv/store/schema/lease_rows.h"
@@ -63,14 +64,7 @@ absl::StatusOr<KeyValueView> RecordIn(const schema::Change& change, RevisionId i
 absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, const StoreOptions& options,
                                                              const Members* bootstrap) {
   std::shared_ptr<Generation> generation(new Generation(std::move(store), options));
-  CAIRN_ASSIGN_OR_RETURN(const auto format, generation->kv().Get(Family::kMeta, schema::kFormatRow));
-  if (format == nullptr) {
-    if (bootstrap == nullptr) return absl::DataLossError("the store is empty: not a copy of any member's");
-    CAIRN_RETURN_IF_ERROR(generation->Initialize(*bootstrap));
-  }
-  CAIRN_RETURN_IF_ERROR(CheckFormat(generation->kv()));
-  CAIRN_RETURN_IF_ERROR(generation->Load());
-  CAIRN_RETURN_IF_ERROR(generation->RollBackPartialRequest());
+  CAIRN_RETURN_IF_ERROR(generation->Recover(bootstrap));
   CAIRN_RETURN_IF_ERROR(generation->RebuildIndex());
   CAIRN_RETURN_IF_ERROR(generation->LoadLeases());
   CAIRN_RETURN_IF_ERROR(generation->LoadSessions());
@@ -78,6 +72,12 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
   const std::uint64_t digest = DigestOf(generation->state(), generation->digest_parts());
   generation->digests_.Append(generation->state().applied.index, {&digest, 1});
   return generation;
+}
+
+absl::StatusOr<schema::StateRow> Generation::RollBack(OpenedStore store, const StoreOptions& options) {
+  Generation generation(std::move(store), options);
+  CAIRN_RETURN_IF_ERROR(generation.Recover(nullptr));
+  return generation.state();
 }
 
 Generation::Generation(OpenedStore store, const StoreOptions& options)
@@ -93,6 +93,17 @@ Generation::~Generation() {
   auto store = std::make_unique<RetiredStore>(std::move(store_));
   // The last owner may be a reader, whose thread must not block on removing large files.
   if (close_executor_) close_executor_([store = std::move(store)] { store->Close(); });
+}
+
+absl::Status Generation::Recover(const Members* bootstrap) {
+  CAIRN_ASSIGN_OR_RETURN(const auto format, kv().Get(Family::kMeta, schema::kFormatRow));
+  if (format == nullptr) {
+    if (bootstrap == nullptr) return absl::DataLossError("the store is empty: not a copy of any member's");
+    CAIRN_RETURN_IF_ERROR(Initialize(*bootstrap));
+  }
+  CAIRN_RETURN_IF_ERROR(CheckFormat(kv()));
+  CAIRN_RETURN_IF_ERROR(Load());
+  return RollBackPartialRequest();
 }
 
 absl::Status Generation::Initialize(const Members& bootstrap) {
@@ -135,6 +146,7 @@ absl::Status Generation::Load() {
   PublishMembers(std::make_shared<const Members>(std::move(members)));
   PublishCompacted(compacted);
   key_changes_ = std::make_unique<KeyChangeLog>(state.revision, options_.count_log_bytes);
+  sparse_ranges_ = std::make_unique<SparseRanges>(*key_changes_, options_.count_span_keys);
   Publish(state);
   return absl::OkStatus();
 }

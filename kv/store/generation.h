@@ -34,6 +34,7 @@ namespace cairn::kv {
 
 class KeyChangeLog;
 class RankCache;
+class SparseRanges;
 
 // One open store and the in-memory state derived from it, until a snapshot replaces it. Shared by views,
 // background tasks and responses that reference its bytes. The last owner closes it (see SetCloseExecutor()).
@@ -43,6 +44,8 @@ class Generation {
   // initialized with the members `bootstrap`, or is an error if that is null.
   static absl::StatusOr<std::shared_ptr<Generation>> Open(OpenedStore store, const StoreOptions& options,
                                                           const Members* bootstrap);
+  // Only rolls back a partly written request, for a caller that then changes the rows. Returns the state.
+  static absl::StatusOr<schema::StateRow> RollBack(OpenedStore store, const StoreOptions& options);
   ~Generation();
   Generation(const Generation&) = delete;
   Generation& operator=(const Generation&) = delete;
@@ -54,6 +57,7 @@ class Generation {
   RecordCache& records() { return records_; }
   KeyChangeLog& key_changes() { return *key_changes_; }
   RankCache& ranks() { return *ranks_; }
+  SparseRanges& sparse_ranges() { return *sparse_ranges_; }
   // Digests of published states. The writer appends.
   DigestRing& digests() { return digests_; }
   // These tables reflect applied entries and may be ahead of the published state.
@@ -111,6 +115,8 @@ class Generation {
  private:
   Generation(OpenedStore store, const StoreOptions& options);
 
+  // The part of Open() that comes before the key index.
+  absl::Status Recover(const Members* bootstrap);
   absl::Status Initialize(const Members& bootstrap);
   absl::Status Load();
   absl::Status RollBackPartialRequest();
@@ -126,6 +132,7 @@ class Generation {
   RecordCache records_;
   std::unique_ptr<KeyChangeLog> key_changes_;  // Not null once open.
   std::unique_ptr<RankCache> ranks_;
+  std::unique_ptr<SparseRanges> sparse_ranges_;
   LeaseTable leases_;
   PrefixQuotaLedger quotas_;
   SessionTable sessions_;

@@ -59,9 +59,12 @@ Event MakeEvent(RevisionId id, const schema::Change& change) {
           .previous = change.previous};
 }
 
-absl::StatusOr<bool> IsLiveAtCompactRevision(const View& view, std::string_view key, RevisionId id) {
+absl::StatusOr<bool> IsLiveAtCompactRevision(const View& view, const schema::Change& change, RevisionId id) {
+  if (change.deletion) return false;
+  const std::optional<KeyValueView> kv = DecodeKeyValue(change.record);
+  if (!kv) return schema::MalformedRecord(id);
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
-                         view.Lookup(key, schema::EndOf(view.compacted())));
+                         view.Lookup(kv->key, schema::EndOf(view.compacted())));
   return live && live->id == id;
 }
 
@@ -210,18 +213,24 @@ absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {
   if (revision.value() <= 0) revision = view.current();
   // Members remove dead records at their own pace, so the hash must exclude them.
   std::uint32_t hash = 0;
-  CAIRN_RETURN_IF_ERROR(ForEachChange(
-      view, RevisionId{}, revision,
-      [&](RevisionId id, const schema::Change& change, const KeyValueView& kv) -> absl::StatusOr<bool> {
-        if (id.main < compacted) {
-          CAIRN_ASSIGN_OR_RETURN(const bool counts, IsLiveAtCompactRevision(view, kv.key, id));
-          if (!counts) return true;
-        }
-        hash = ExtendCrc32c(hash, schema::RevisionKey(id));
-        hash = ExtendCrc32c(hash, change.deletion ? "-" : "+");
-        hash = ExtendCrc32c(hash, change.record);
-        return true;
-      }));
+  const auto cursor = view.kv().NewCursor(Family::kRevisions,
+                                          {.lower = "",
+                                           .upper = schema::RevisionKey({.main = Next(revision), .sub = 0}),
+                                           .cache = CacheUse::kBypass},
+                                          view.snapshot());
+  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+    const std::string_view row_key = cursor->key();
+    CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(row_key));
+    CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
+    if (id.main < compacted) {
+      CAIRN_ASSIGN_OR_RETURN(const bool counts, IsLiveAtCompactRevision(view, change, id));
+      if (!counts) continue;
+    }
+    hash = ExtendCrc32c(hash, row_key);
+    hash = ExtendCrc32c(hash, change.deletion ? "-" : "+");
+    hash = ExtendCrc32c(hash, change.record);
+  }
+  CAIRN_RETURN_IF_ERROR(cursor->status());
   return Reader::Hash{.hash = hash, .current = view.current(), .hashed = revision, .compacted = compacted};
 }
 

@@ -63,6 +63,18 @@ absl::Status DeleteClusterRows(OrderedKv& kv, WriteBatch& batch) {
   return cursor->status();
 }
 
+// The rows of a partly applied request would become visible below the raised revision. Only a replay needs
+// the key index, whose rebuilding reads all recent records.
+absl::StatusOr<schema::StateRow> RollBackAndReplay(const OpenedStore& store,
+                                                   const StoreOptions& store_options,
+                                                   const RestoreOptions& options) {
+  if (!options.replay) return Generation::RollBack(store, store_options);
+  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<Generation> generation,
+                         Generation::Open(store, store_options, nullptr));
+  CAIRN_RETURN_IF_ERROR(options.replay(generation));
+  return generation->state();
+}
+
 }  // namespace
 
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
@@ -78,16 +90,13 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<IncomingStore> incoming,
                          store_directory.Receive(backup.info().image));
   CAIRN_RETURN_IF_ERROR(CopyFiles(backup, *incoming));
-  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, incoming->Open());
-  // Opening rolls back a partly applied request, whose rows would become visible below the raised revision.
-  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<Generation> generation,
-                         Generation::Open(std::move(opened), store_options, nullptr));
-  if (options.replay) CAIRN_RETURN_IF_ERROR(options.replay(generation));
-  OrderedKv& kv = generation->kv();
+  CAIRN_ASSIGN_OR_RETURN(const OpenedStore opened, incoming->Open());
+  CAIRN_ASSIGN_OR_RETURN(const schema::StateRow restored, RollBackAndReplay(opened, store_options, options));
+  OrderedKv& kv = *opened.kv;
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   CAIRN_RETURN_IF_ERROR(DeleteClusterRows(kv, *batch));
   CAIRN_ASSIGN_OR_RETURN(const schema::StateRow state,
-                         PutRaisedState(generation->state(), options.revision_bump, *batch));
+                         PutRaisedState(restored, options.revision_bump, *batch));
   batch->Put(Family::kMeta, schema::kMembersRow, schema::EncodeMembers(options.members));
   batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(options.members));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));

@@ -161,7 +161,7 @@ class RangeIterator::FamilySource final : public Source {
 };
 
 RangeIterator::RangeIterator(const View& view, KeyRange range, RevisionId at, KeyBudget& budget)
-    : range_(std::move(range)), tables_(view.tables()) {
+    : range_(std::move(range)), tables_(view.tables()), compacted_(view.generation()->compacted()) {
   if (range_.IsEmpty()) return;
   for (const auto& table : tables_->unwritten) {
     if (table->size() > 0) sources_.push_back(std::make_unique<TableSource>(*table, range_, at, budget));
@@ -201,6 +201,7 @@ void RangeIterator::FindLive() {
       if (source->Valid() && source->key() == key_) source->NextKey();
     }
     if (!info_.deletion) return;
+    if (info_.id.main >= compacted_) ++deleted_keys_;
     last_deletion_ = std::max(last_deletion_, info_.id.main);
   }
 }

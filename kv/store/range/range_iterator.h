@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -33,6 +34,8 @@ class RangeIterator {
   [[nodiscard]] const absl::Status& status() const { return status_; }
   // The newest of the deletions that it has skipped; 0 if there was none.
   [[nodiscard]] Revision last_deletion() const { return last_deletion_; }
+  // How many skipped keys the history must still keep. The compactor removes the others if reads meet them.
+  [[nodiscard]] std::uint64_t deleted_keys() const { return deleted_keys_; }
   void Next() { FindLive(); }
   // Continues after the budget was refilled. REQUIRES: status() is errors::WouldBlock().
   void Resume();
@@ -51,6 +54,8 @@ class RangeIterator {
   std::string key_;
   VersionInfo info_;
   Revision last_deletion_{0};
+  Revision compacted_ = kNeverCompacted;
+  std::uint64_t deleted_keys_ = 0;
   bool valid_ = false;
   absl::Status status_;
 };

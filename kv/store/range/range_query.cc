@@ -16,6 +16,7 @@
 #include "kv/store/count/count_keys.h"
 #include "kv/store/range/range_iterator.h"
 #include "kv/store/range/range_response.h"
+#include "kv/store/range/sparse_ranges.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -100,17 +101,46 @@ class RangeQuery {
       ++count_;
       return take(range.begin, *info);
     }
-    if (request_.count_only()) return AddCountOf(range);
+    const auto lookup = [this](std::string_view key) { return view_.Lookup(key, at_); };
+    CAIRN_ASSIGN_OR_RETURN(const std::optional<SparseRanges::LiveKeys> known,
+                           view_.generation()->sparse_ranges().Find(ReadOf(range), lookup, budget_));
+    if (!known) return request_.count_only() ? AddCountOf(range) : Walk(std::move(range), take);
+    count_ += std::ssize(*known);
+    for (const auto& [key, info] : *known) {
+      if (more_ || request_.count_only()) break;
+      CAIRN_RETURN_IF_ERROR(take(key, info));
+    }
+    return absl::OkStatus();
+  }
+
+  [[nodiscard]] SparseRanges::Read ReadOf(const KeyRange& range) const {
+    return {.range = range, .at = at_, .published = view_.generation()->current()};
+  }
+
+  template <typename Take>
+  absl::Status Walk(KeyRange range, Take& take) {
+    constexpr std::size_t kKeysBeforeTheDeleted = 16;
+    SparseRanges& sparse = view_.generation()->sparse_ranges();
+    std::optional<SparseRanges::LiveKeys> seen(std::in_place);  // Nullopt once the range is not sparse.
     RangeIterator it(view_, range, at_, budget_);
     for (; it.Valid(); it.Next()) {
-      if (more_) {
+      const bool is_sparse = seen && sparse.IsSparse(seen->size(), it.deleted_keys());
+      if (more_ && !is_sparse) {
         range.begin = it.key();
         return AddCountOf(range);
       }
+      if (is_sparse || (seen && seen->size() < kKeysBeforeTheDeleted)) {
+        seen->emplace_back(it.key(), it.info());
+      } else {
+        seen.reset();
+      }
       ++count_;
-      CAIRN_RETURN_IF_ERROR(take(it.key(), it.info()));
+      if (!more_) CAIRN_RETURN_IF_ERROR(take(it.key(), it.info()));
     }
-    return it.status();
+    CAIRN_RETURN_IF_ERROR(it.status());
+    if (seen && sparse.IsSparse(seen->size(), it.deleted_keys()))
+      sparse.Remember(ReadOf(range), *seen, it.deleted_keys());
+    return absl::OkStatus();
   }
 
   absl::Status AddCountOf(const KeyRange& range) {

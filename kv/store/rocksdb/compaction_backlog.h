@@ -17,8 +17,10 @@ class CompactionBacklog final : public rocksdb::EventListener {
   // Sets the column families to measure. They must stay valid until the next call.
   void Watch(std::vector<rocksdb::ColumnFamilyHandle*> families);
 
-  // Writes are throttled while it is high. Never waits.
-  [[nodiscard]] bool high() const { return share_.load(std::memory_order_relaxed) >= 0.5; }
+  // Of the backlog at which RocksDB stalls writes. Never waits.
+  [[nodiscard]] double share() const { return share_.load(std::memory_order_relaxed); }
+  // Writes are throttled while it is high.
+  [[nodiscard]] bool high() const { return share() >= 0.5; }
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
@@ -28,7 +30,7 @@ class CompactionBacklog final : public rocksdb::EventListener {
 
   absl::Mutex mu_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_ ABSL_GUARDED_BY(mu_);
-  std::atomic<double> share_{0};  // Of the backlog at which RocksDB stalls writes.
+  std::atomic<double> share_{0};
 };
 
 }  // namespace cairn::kv

@@ -222,7 +222,8 @@ class RocksKv final : public OrderedKv {
         families_(std::move(families)),
         hooks_(std::move(hooks)),
         on_damage_(options.on_damage),
-        ingest_bytes_(options.ingest_bytes) {
+        ingest_bytes_(options.ingest_bytes),
+        memtable_bytes_(static_cast<double>(options.memtable_bytes)) {
     hooks_.backlog->Watch(families_);
   }
   ~RocksKv() override {
@@ -245,6 +246,7 @@ class RocksKv final : public OrderedKv {
     const auto admitted = hooks_.gate->AdmitWrite();
     CAIRN_RETURN_IF_ERROR(ToStatus(db_->Write(WithoutWal(), &ours.batch()), "writing a batch"));
     written_.fetch_add(bytes, std::memory_order_relaxed);
+    hooks_.pacer->OnWritten(static_cast<double>(bytes) / memtable_bytes_);
     return absl::OkStatus();
   }
 
@@ -440,6 +442,7 @@ class RocksKv final : public OrderedKv {
       MakeRocksTables(*this, *db_, families_, *hooks_.filters, *hooks_.changes, checkpoints_);
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
+  const double memtable_bytes_;
   std::atomic<bool> marked_{false};        // MarkInitialized() has succeeded.
   std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
   // The part of `written_` that is known to be durable; RocksDB may have flushed more.

@@ -90,8 +90,8 @@ namespace {
 
 std::atomic<rocksdb::Env*> env_for_tests = nullptr;
 
-// An append to the MANIFEST that a power loss has torn could not be told from damage. A new MANIFEST is synced
-// before CURRENT names it.
+// An append to the MANIFEST that a power loss has torn could not be told from damage. A new MANIFEST is
+// synced before CURRENT names it.
 void RewriteManifestAtEachChange(auto& options) {
   options.max_manifest_file_size = 1;
   // Later versions of RocksDB would raise that limit.
@@ -124,6 +124,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   result.num_levels = kLastLevel + 1;
   result.level_compaction_dynamic_level_bytes = true;
   result.compression = rocksdb::kLZ4Compression;
+  result.table_properties_collector_factories = {hooks.pacer};
   result.disable_auto_compactions = options.background_jobs == 0;
   // A merge needs free space for its result, also on a low disk. These three keep each merge that small.
   result.max_compaction_bytes = options.merge_bytes;
@@ -206,7 +207,7 @@ rocksdb::DBOptions RocksDbOptions(const StoreOptions& options, const RocksHooks&
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.backlog, hooks.space, hooks.changes};
+  result.listeners = {hooks.gate, hooks.backlog, hooks.space, hooks.changes, hooks.pacer};
   if (!kCanIngestAtLevelZero) result.listeners.push_back(hooks.ingestion);
   result.listeners.push_back(MakeBackgroundErrorHandler(options.on_damage));
   result.max_bgerror_resume_count = 0;

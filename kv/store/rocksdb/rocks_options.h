@@ -16,6 +16,7 @@
 #include "kv/store/rocksdb/merge_space.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_tables.h"
+#include "kv/store/rocksdb/table_pacer.h"
 
 namespace cairn::kv {
 
@@ -27,6 +28,7 @@ struct RocksHooks {
   std::shared_ptr<MergeSpace> space = std::make_shared<MergeSpace>();
   std::shared_ptr<TableFilters> filters = std::make_shared<TableFilters>();
   std::shared_ptr<TableChanges> changes = std::make_shared<TableChanges>();
+  std::shared_ptr<TablePacer> pacer = std::make_shared<TablePacer>(backlog);
 };
 
 // The Env shared by all stores of the process.

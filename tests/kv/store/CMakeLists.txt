@@ -10,9 +10,10 @@ cairn_test(kv_store_test
           schema/stored_responses_test.cc
           index/index_writer_test.cc index/key_table_test.cc
           memory/memory_kv_test.cc
-          range/scratch_file_test.cc range/sorted_runs_test.cc
+          range/scratch_file_test.cc range/sorted_runs_test.cc range/sparse_ranges_test.cc
           rocksdb/atomic_flush_test.cc rocksdb/compaction_backlog_test.cc rocksdb/rocks_bulk_write_test.cc
           rocksdb/paced_writes_test.cc rocksdb/rocks_kv_test.cc rocksdb/rocks_log_test.cc rocksdb/rocks_options_test.cc
+          rocksdb/table_pacer_test.cc
           response/spill_files_test.cc
   DEPS cairn_memory_store
   PCH grpc)

@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "kv/api/services/internal_request.h"
 #include "kv/api/services/results.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
@@ -158,6 +160,13 @@ absl::StatusOr<EncodedResponse> ReadPredecessor(Reader& reader, const ReadLimits
     ReadLimits short_queue = limits;
     short_queue.max_keys = std::min(limits.max_keys, kMaxScannedWaiters);
     return reader.ReadOnlyTxn(PredecessorScan(key, created), short_queue);
+  }
+  if (!index.in_use()) {
+    // A short queue may have exceeded the limit only by its past holders, which this read learns to skip.
+    CAIRN_ASSIGN_OR_RETURN(EncodedResponse scan, reader.ReadOnlyTxn(PredecessorScan(key, created), limits));
+    CAIRN_ASSIGN_OR_RETURN(const TxnResponse response, DecodeBody<TxnResponse>(scan.body));
+    CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const queue, RangeAt(response, 0));
+    if (std::cmp_less(queue->count(), kMaxScannedWaiters / 2)) return scan;
   }
   CAIRN_ASSIGN_OR_RETURN(const std::optional<QueueIndex::Position> position,
                          index.Find(reader, key.key(), created));
