@@ -69,6 +69,8 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
             "have the type `long_unary`.",
             MetricType::Histogram);
   for (MethodIndex i = 0; i < kMethods; ++i) {
+    // Empty histograms of the other methods would be half of the response.
+    if (methods[i].started == 0 && Methods()[i].service != services::kKv) continue;
     if (IsLongUnary(Methods()[i])) labels[i].front().second = "long_unary";
     out.AddHistogram(RpcMetrics::kBuckets, methods[i].durations, methods[i].seconds, labels[i]);
   }

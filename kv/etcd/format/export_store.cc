@@ -123,6 +123,8 @@ absl::Status StoreExport::WriteChange(bolt::BucketWriter& out) {
     if (!survives_[position]) return absl::OkStatus();
   }
   pass_.last = id.main;
+  // The record of a put is already etcd's value.
+  if (!change.deletion) return out.Put(EncodeRevision(id), stored.record);
   const Row row = EncodeChange(change);
   return out.Put(row.key, row.value);
 }
