@@ -125,7 +125,8 @@ std::string HistoryKeyOfRow(std::string_view latest_row, RevisionId id) {
   std::string out;
   out.reserve(latest_row.size() + kRevisionBytes);
   out.append(latest_row);
-  AppendBigEndian(out, ~static_cast<std::uint64_t>(id.main.value()), 8);
+  // Inverted, kNeverCompacted would sort before the key's newest row instead of after its oldest.
+  AppendBigEndian(out, ~static_cast<std::uint64_t>(std::max<std::int64_t>(id.main.value(), 0)), 8);
   AppendBigEndian(out, ~static_cast<std::uint64_t>(id.sub), 4);
   return out;
 }

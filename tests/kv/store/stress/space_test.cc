@@ -159,6 +159,21 @@ TEST_F(DeadSpace, ALittleStaysUntilRoomIsShortAndIsCountedAfterARestart) {
   EXPECT_TRUE(ShrinksTo(100, /*room=*/10 * kValue));
 }
 
+TEST_F(DeadSpace, AScanOfAStoreThatWasNeverCompactedPassesAKeyWithManyRows) {
+  ASSERT_GT(schema::HistoryKey("k", schema::EndOf(kNeverCompacted)),
+            schema::HistoryKey("k", {.main = kFirstRevision}));
+  for (int i = 0; i < 400; ++i) {
+    etcdserverpb::PutRequest put;
+    put.set_key("k");
+    Apply(EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
+  }
+  ASSERT_EQ(member_->store->Defragment(), absl::OkStatus());
+  member_->store->FreezeIndex(Freeze::kAlways);
+  ASSERT_TRUE(Eventually([&] { return member_->store->generation()->index().Empty(); }));
+  ASSERT_EQ(member_->store->Defragment(), absl::OkStatus());
+  EXPECT_EQ(TakeView().Lookup("k", schema::EndOf(Revision{2})).value().value().version, 1);
+}
+
 TEST_F(DeadSpace, ADefragmentationLeavesNone) {
   Fill(100);
   Fill(2);
