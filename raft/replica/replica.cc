@@ -440,7 +440,8 @@ void Replica::ProposeWaiting(MonotonicTime now) {
                              .applied = backlog_.applied(),
                              .log_end = log_end_,
                              .budget = throttle_.Budget(backlog_.EntryBudget(log_end_)),
-                             .too_far_behind = TooFarBehind()});
+                             .too_far_behind = TooFarBehind(),
+                             .log_is_slow = log_is_slow_});
 }
 
 void Replica::ChangeMembershipNow(MonotonicTime now) {

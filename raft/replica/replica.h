@@ -67,6 +67,9 @@ class Replica final : public ReplicaEvents {
   void Tick();
   // As Core::deferrable_ticks(), but only a few while there are requests, and 0 if one waits for a tick.
   [[nodiscard]] int deferrable_ticks() const;
+  // Whether even the log's quickest syncs take a millisecond or more. A leader then holds batches only
+  // briefly.
+  void SetLogIsSlow(bool slow) { log_is_slow_ = slow; }
   // If set, proposals wait for a turn at this time, unless a commit comes first.
   [[nodiscard]] std::optional<MonotonicTime> next_turn_at() const { return admission_.held_until(); }
   // Changes whenever the log does, except when its start is released.
@@ -184,6 +187,7 @@ class Replica final : public ReplicaEvents {
   bool sent_ = false;     // This turn must end with PeerPort::Flush().
   EntryId acknowledged_;  // Term and match index of the last acknowledgement sent.
   bool stopping_ = false;
+  bool log_is_slow_ = false;
   absl::Status failure_;
 };
 

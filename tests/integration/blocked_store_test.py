@@ -39,14 +39,14 @@ class BlockedStoreTest(unittest.TestCase):
 
         def lag():
             for _ in range(20):
-                revision = at_leader.Put(key=b"k", value=os.urandom(30_000)).header.revision
+                revision = at_leader.Put(key=b"k" + os.urandom(8), value=os.urandom(30_000)).header.revision
             return revision - victim.metric("etcd_debugging_mvcc_current_revision")
         wait_for(lambda: lag() > 200, "the store to block", 60)
         term = at_leader.Status().raftTerm
         other.signal(signal.SIGSTOP)  # Every quorum now needs the victim.
         try:
             self.assertGreater(lag(), 220)
-            self.assertEqual(at_leader.Range(key=b"k").count, 1)
+            self.assertGreater(at_leader.Range(key=b"k", range_end=b"l", count_only=True).count, 220)
             for rpc in (at_leader, at_victim):
                 self.assertEqual(rpc.LeaseKeepAlive(ID=lease).TTL, 600)
         finally:

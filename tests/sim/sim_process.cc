@@ -312,7 +312,10 @@ absl::Status SimProcess::DoLogTasks() {
     CAIRN_RETURN_IF_ERROR(log_->Write(group));
     if (env_.oracle.enabled()) env_.oracle.storage().Written(id_, group);
     group.clear();
-    Post([last](Replica& replica) { replica.OnLogPersisted(last); });
+    Post([last](Replica& replica) {
+      replica.SetLogIsSlow(last.value() / 256 % 2 == 1);  // With and without held batches, in turns.
+      replica.OnLogPersisted(last);
+    });
     return absl::OkStatus();
   };
   const auto end = log_tasks_.begin() + static_cast<std::ptrdiff_t>(std::min(syncing_, log_tasks_.size()));

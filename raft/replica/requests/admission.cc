@@ -82,6 +82,8 @@ std::vector<RoutedProposal> LeaderQueue::Select(const Turn& turn) {
 std::optional<MonotonicTime> LeaderQueue::HoldUntil(const Turn& turn) const {
   if (ordinary_.waiting.empty() || !urgent_.waiting.empty() || ordinary_.payload_bytes >= kLargeBatchBytes)
     return std::nullopt;
+  // On a network disk, writes already gather during each sync, and a hold would only add its time.
+  if (turn.log_is_slow) return std::nullopt;
   // The core's index, since the turn's does not count the acknowledgements that have just arrived.
   if (unapplied_.empty() || unapplied_.back().last <= core_.commit() || last_commit_ms_ >= kSlowCommitMs)
     return std::nullopt;

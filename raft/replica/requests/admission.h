@@ -40,6 +40,7 @@ class LeaderQueue {
     Index log_end;
     LogBudget budget;             // The byte limit applies to ordinary proposals only.
     bool too_far_behind = false;  // The applier or disk lags.
+    bool log_is_slow = false;
   };
 
   // All must outlive this.

@@ -70,6 +70,7 @@ bool ApplyWorker::TryScheduleInline(std::vector<ApplyItem>& items) {
   if (!asleep_ || stopping_ || !last_batch_was_quick_ || !InlineExecutor::TrySchedule(*this)) return false;
   CAIRN_ASSERT(waiting_.empty() && !inline_, "the applier sleeps with {} tasks", waiting_.size());
   asleep_ = false;
+  ticks_needed_ = 2;  // Not one, or a steady load would wake the replica thread after each tick.
   inline_ = InlineApply{.items = std::move(items)};
   return true;
 }
@@ -94,6 +95,7 @@ void ApplyWorker::RunInline(const StandIn& stand_in) {
 
 void ApplyWorker::Tick() {
   const absl::MutexLock lock(&mutex_);
+  if (!inline_ && ticks_needed_ > 0) --ticks_needed_;
   if (!inline_ || inline_->stand_in == nullptr) return;
   if (std::chrono::steady_clock::now() - inline_->began < kQuickBatch) return;
   if (!std::exchange(inline_->overdue, true)) arrived_.Signal();

@@ -4,6 +4,7 @@
 #include <absl/status/status.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -36,6 +37,8 @@ class ApplyWorker final : public ApplyPort, private BlockingWork {
 
   // Call at each tick of the replica.
   void Tick();
+  // Whether the next tick must be on time, since a batch may be applied inline until then.
+  [[nodiscard]] bool needs_ticks() const { return ticks_needed_.load(std::memory_order_relaxed) > 0; }
 
   void Apply(std::vector<ApplyItem> items) override;
   void Install(std::unique_ptr<SnapshotSink> sink) override;
@@ -74,6 +77,7 @@ class ApplyWorker final : public ApplyPort, private BlockingWork {
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
   Thread thread_;
+  std::atomic<int> ticks_needed_{0};
   // Owned by the thread that applies. `mutex_` orders them.
   absl::Status failure_;
   bool last_batch_was_quick_ = false;

@@ -190,6 +190,7 @@ absl::Status LogWorker::WriteGroup(std::span<const LogWrite> group, std::size_t 
   CAIRN_RETURN_IF_ERROR(log_->Write(group));
   const auto end = std::chrono::steady_clock::now();
   last_write_ = end;
+  slow_writes_ = end - start < std::chrono::milliseconds(1) ? 0 : slow_writes_ + 1;
   metrics_.log_write.Add(end - start);
   for (const LogWrite& write : group) {
     RecordWrite(metrics_.timeline, EntryTimeline::kSyncing, write, start);

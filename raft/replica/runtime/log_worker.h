@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -33,12 +34,18 @@ class LogWorker final : public LogPort {
   // OnFatal(). Idempotent.
   absl::Status Stop();
 
+  // Whether none of the recent writes took under a millisecond. A lack of CPU time delays only some. Any
+  // thread.
+  [[nodiscard]] bool is_slow() const { return slow_writes_ >= kWritesUntilSlow; }
+
   void Write(LogWrite write) override;
   void Reset(EntryId base, WriteNumber number) override;
   void ReleaseUpTo(Index index) override;
   void SetCommitted(EntryId id) override;
 
  private:
+  static constexpr std::uint64_t kWritesUntilSlow = 64;
+
   struct ResetTask {
     EntryId base;
     WriteNumber number;
@@ -64,6 +71,7 @@ class LogWorker final : public LogPort {
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
   Thread thread_;
+  std::atomic<std::uint64_t> slow_writes_{0};         // Since the last quick one.
   std::size_t written_since_prepared_ = 0;            // Bytes. Writer thread only.
   std::size_t written_since_trim_ = 0;                // Bytes. Writer thread only.
   std::chrono::steady_clock::time_point next_trim_;   // Writer thread only.

@@ -70,7 +70,10 @@ struct ReplicaRuntime::State final : TurnRunner {
 
   // Called only within a turn, on the replica thread or inline.
   void Deliver(Inbox::Batch batch);
-  void Deliver(event::LogPersisted& e) { replica->OnLogPersisted(e.number); }
+  void Deliver(event::LogPersisted& e) {
+    replica->SetLogIsSlow(log_worker.is_slow());
+    replica->OnLogPersisted(e.number);
+  }
   void Deliver(event::Applied& e) { replica->OnApplied(e.index); }
   void Deliver(event::Installed& e) { replica->OnInstalled(std::move(e.meta)); }
   void Deliver(event::Flushed& e) { replica->OnFlushed(e.flushed); }
@@ -92,7 +95,9 @@ struct ReplicaRuntime::State final : TurnRunner {
   void Tick();
   void RunDeferredTicks();
   [[nodiscard]] NodeClock::Time NextTurn() const;
-  [[nodiscard]] int DeferrableTicks() const { return stop_by ? 0 : replica->deferrable_ticks(); }
+  [[nodiscard]] int DeferrableTicks() const {
+    return stop_by || apply_worker.needs_ticks() ? 0 : replica->deferrable_ticks();
+  }
   // kOnChange publishes only if the term, the leader or the log changed. Other fields may lag by a few ticks.
   enum class Publishing : std::uint8_t { kOnChange, kAlways };
   void Publish(Publishing when);

@@ -60,6 +60,12 @@ TEST_F(ReplicaBatches, TheNextLeavesAfterTheBoundAndAsksForThatTurn) {
   EXPECT_EQ(AppendedAfterFirst(), 1U);
 }
 
+TEST_F(ReplicaBatches, NoneIsHeldOnASlowDisk) {
+  node_.replica.SetLogIsSlow(true);
+  Wait(0);
+  EXPECT_EQ(AppendedAfterFirst(), 1U);
+}
+
 TEST_F(ReplicaBatches, AnUrgentProposalWaitsForNothing) {
   Propose("renew");
   EXPECT_EQ(AppendedAfterFirst(), 2U);

@@ -59,7 +59,7 @@ class PeerLoop {
   EventLoop events_{&mutex_};
   Http2Server http2_;
   std::vector<EventLoop::Job> deferred_;
-  // The loop's thread is `thread_`, or its stand-in while that applies a slow batch.
+  // The loop's thread is `thread_`, or a stand-in while `thread_` applies a slow batch.
   std::atomic<std::thread::id> polling_thread_;
   // The loop's thread only.
   std::vector<EventLoop::Job> running_;
@@ -129,8 +129,10 @@ void PeerLoop::Poll(EventLoop::Clock::time_point deadline) {
 }
 
 void PeerLoop::Loop() {
-  raft::InlineExecutor executor(
-      [this](std::chrono::milliseconds max_wait) { Poll(EventLoop::Clock::now() + max_wait); });
+  raft::InlineExecutor executor([this](std::chrono::milliseconds max_wait) {
+    Poll(EventLoop::Clock::now() + max_wait);
+    polling_thread_ = std::thread::id();  // Its next job must wake the loop.
+  });
   BatchScheduling scheduling;
   while (!ending_ || IsBusy()) {
     Poll(next_tick_);

@@ -135,6 +135,8 @@ TEST_F(InlineApply, OnlySmallBatchesStayOnTheirThread) {
     EXPECT_FALSE(was_inline_);
   }
   EXPECT_EQ(rounds_, 0);
+  for (int tick = 0; tick < 2; ++tick) worker_.Tick();
+  EXPECT_FALSE(worker_.needs_ticks());
 }
 
 TEST_F(InlineApply, TheApplierRunsTheLoopOfAThreadThatTheStoreBlocks) {
@@ -147,6 +149,7 @@ TEST_F(InlineApply, TheApplierRunsTheLoopOfAThreadThatTheStoreBlocks) {
       worker_.Tick();
       return rounds_ >= 3;
     }));
+    EXPECT_TRUE(worker_.needs_ticks());
     EXPECT_EQ(applied_, last_ - 2);
   };
   ASSERT_TRUE(Eventually([this] {
