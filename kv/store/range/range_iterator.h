@@ -34,7 +34,7 @@ class RangeIterator {
   [[nodiscard]] const absl::Status& status() const { return status_; }
   // The newest of the deletions that it has skipped; 0 if there was none.
   [[nodiscard]] Revision last_deletion() const { return last_deletion_; }
-  // How many skipped keys the history must still keep. The compactor removes the others if reads meet them.
+  // The number of skipped keys that were deleted at or after the compact revision.
   [[nodiscard]] std::uint64_t deleted_keys() const { return deleted_keys_; }
   void Next() { FindLive(); }
   // Continues after the budget was refilled. REQUIRES: status() is errors::WouldBlock().

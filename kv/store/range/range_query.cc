@@ -104,7 +104,7 @@ class RangeQuery {
     const auto lookup = [this](std::string_view key) { return view_.Lookup(key, at_); };
     CAIRN_ASSIGN_OR_RETURN(const std::optional<SparseRanges::LiveKeys> known,
                            view_.generation()->sparse_ranges().Find(ReadOf(range), lookup, budget_));
-    if (!known) return request_.count_only() ? AddCountOf(range) : Walk(std::move(range), take);
+    if (!known) return Walk(std::move(range), take);
     count_ += std::ssize(*known);
     for (const auto& [key, info] : *known) {
       if (more_ || request_.count_only()) break;
@@ -114,18 +114,22 @@ class RangeQuery {
   }
 
   [[nodiscard]] SparseRanges::Read ReadOf(const KeyRange& range) const {
-    return {.range = range, .at = at_, .published = view_.generation()->current()};
+    return {.range = range,
+            .at = at_,
+            .published = view_.generation()->current(),
+            .compacted = view_.generation()->compacted()};
   }
 
   template <typename Take>
   absl::Status Walk(KeyRange range, Take& take) {
-    constexpr std::size_t kKeysBeforeTheDeleted = 16;
+    constexpr std::size_t kKeysBeforeTheDeleted = 64;
     SparseRanges& sparse = view_.generation()->sparse_ranges();
     std::optional<SparseRanges::LiveKeys> seen(std::in_place);  // Nullopt once the range is not sparse.
     RangeIterator it(view_, range, at_, budget_);
     for (; it.Valid(); it.Next()) {
       const bool is_sparse = seen && sparse.IsSparse(seen->size(), it.deleted_keys());
-      if (more_ && !is_sparse) {
+      const bool only_counts = more_ || request_.count_only();
+      if (only_counts && !is_sparse) {
         range.begin = it.key();
         return AddCountOf(range);
       }
@@ -135,7 +139,7 @@ class RangeQuery {
         seen.reset();
       }
       ++count_;
-      if (!more_) CAIRN_RETURN_IF_ERROR(take(it.key(), it.info()));
+      if (!only_counts) CAIRN_RETURN_IF_ERROR(take(it.key(), it.info()));
     }
     CAIRN_RETURN_IF_ERROR(it.status());
     if (seen && sparse.IsSparse(seen->size(), it.deleted_keys()))

@@ -15,7 +15,7 @@ namespace {
 // A lookup costs about as much as walking this many keys, and a walked key as much as so many replayed
 // changes.
 constexpr std::uint64_t kSparseRatio = 8;
-constexpr std::size_t kMaxSparseKeys = 4096;
+constexpr std::size_t kMaxSparseKeys = 1024;
 constexpr std::size_t kMaxSparseRanges = 256;  // Each range read searches them all.
 constexpr std::size_t kMaxSparseBytes = 1 << 20;
 
@@ -54,6 +54,7 @@ void SparseRanges::Remember(const Read& read, const LiveKeys& keys, std::uint64_
               .positions = *positions,
               .keys = keys | std::views::keys | std::ranges::to<std::vector>(),
               .deleted = deleted,
+              .compacted = read.compacted,
               .bytes = sizeof(Entry) + range.begin.size() + range.end.size()};
   for (const std::string& key : entry.keys) entry.bytes += sizeof(key) + key.size();
 
@@ -76,6 +77,10 @@ absl::StatusOr<std::optional<SparseRanges::LiveKeys>> SparseRanges::Find(const R
     const auto found = Locate(read.range);
     if (found == entries_.end()) return std::nullopt;
     entry = *found;
+    if (entry->compacted < read.compacted) {
+      Erase(found);
+      return std::nullopt;
+    }
   }
   const std::optional<Positions> wanted = PositionsOf(read);
   if (!wanted) return std::nullopt;
@@ -91,7 +96,11 @@ absl::StatusOr<std::optional<SparseRanges::LiveKeys>> SparseRanges::Find(const R
   const auto add = [&](std::string_view key, int /*delta*/) {
     if (read.range.Contains(key) && candidates.size() <= 2 * kMaxSparseKeys) candidates.emplace_back(key);
   };
-  if (!log_.Replay(from, to, add) || candidates.size() > 2 * kMaxSparseKeys) return std::nullopt;
+  if (!log_.Replay(from, to, add) || candidates.size() > 2 * kMaxSparseKeys) {
+    const absl::MutexLock lock(&mu_);
+    if (const auto found = Locate(read.range); found != entries_.end() && *found == entry) Erase(found);
+    return std::nullopt;
+  }
   std::ranges::sort(candidates);
   candidates.erase(std::ranges::unique(candidates).begin(), candidates.end());
 

@@ -37,6 +37,7 @@ class SparseRanges {
     const KeyRange& range;
     RevisionId at;
     Revision published;  // The applier reads a later revision, to which it may still add changes.
+    Revision compacted;
   };
 
   // `log` must outlive it. A range with fewer than `min_deleted` deleted keys is quick to walk.
@@ -61,6 +62,7 @@ class SparseRanges {
     Positions positions;
     std::vector<std::string> keys;
     std::uint64_t deleted = 0;
+    Revision compacted;  // A later compaction may have made the range quick to walk.
     std::size_t bytes = 0;
   };
   using Entries = std::list<std::shared_ptr<const Entry>>;

@@ -251,6 +251,7 @@ class RocksKv final : public OrderedKv {
   }
 
   std::unique_ptr<BulkWrite> NewBulkWrite() override {
+    hooks_.pacer->OnBulkWriteBegun();
     return MakeRocksBulkWrite(*this, *db_, *hooks_.ingestion, families_, ingest_bytes_);
   }
 

@@ -22,7 +22,9 @@ std::chrono::nanoseconds CpuTimeOfThisThread() {
 
 class TablePacer::Table final : public rocksdb::TablePropertiesCollector {
  public:
-  Table(const TablePacer& pacer, double arose_at) : pacer_(pacer), arose_at_(arose_at) {}
+  // `arose_at` is null for a merge, whose work counts as new with each table.
+  Table(const TablePacer& pacer, const std::atomic<double>* arose_at)
+      : pacer_(pacer), arose_at_(arose_at != nullptr ? *arose_at : created_at_) {}
 
   rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
                              rocksdb::EntryType /*type*/, rocksdb::SequenceNumber /*sequence*/,
@@ -53,8 +55,9 @@ class TablePacer::Table final : public rocksdb::TablePropertiesCollector {
   }
 
   const TablePacer& pacer_;
-  const double arose_at_;
-  double last_written_ = pacer_.written_.load(std::memory_order_relaxed);
+  const std::atomic<double> created_at_ = pacer_.written_.load(std::memory_order_relaxed);
+  const std::atomic<double>& arose_at_;
+  double last_written_ = created_at_;
   std::chrono::nanoseconds slice_began_ = CpuTimeOfThisThread();
   std::size_t bytes_ = 0;
 };
@@ -71,14 +74,15 @@ double TablePacer::PauseFactor(double behind, double backlog) {
   return kLongest * (1 - std::clamp(urgency, 0.0, 1.0));
 }
 
+// A request that finds a flush running makes both late. Small column families fill their memtables long
+// before `written_` would show that.
 void TablePacer::OnMemTableSealed(const rocksdb::MemTableInfo& /*info*/) {
-  sealed_at_.store(written_.load(std::memory_order_relaxed), std::memory_order_relaxed);
+  flush_at_ = written_ - (flushing_ ? 1 : 0);
 }
 
-// A flush that starts late must not begin with the longest pauses, so its work arose with its request.
 rocksdb::TablePropertiesCollector* TablePacer::CreateTablePropertiesCollector(Context context) {
-  const bool is_flush = context.level_at_creation == 0;
-  return new Table(*this, (is_flush ? sealed_at_ : written_).load(std::memory_order_relaxed));
+  if (context.level_at_creation > 0) return new Table(*this, nullptr);
+  return new Table(*this, context.level_at_creation == 0 ? &flush_at_ : &bulk_write_at_);
 }
 
 }  // namespace cairn::kv

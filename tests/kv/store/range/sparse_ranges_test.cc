@@ -54,12 +54,13 @@ class SparseRange : public testing::TestWithParam<std::uint64_t> {
     history_[writer_.state().revision] = live_;
   }
 
+  // A negative limit asks for the count alone.
   static absl::Status Check(const View& view, RevisionId at, const Keys& expected, std::int64_t limit = 0,
                             std::uint64_t max_keys = KeyBudget::kUnlimited) {
     etcdserverpb::RangeRequest request;
     request.set_key("q/");
     request.set_range_end("q0");
-    request.set_limit(limit);
+    limit < 0 ? request.set_count_only(true) : request.set_limit(limit);
     KeyBudget budget(max_keys);
     ResponseReservation uncounted;
     MessageWriter out(1 << 20);
@@ -71,9 +72,10 @@ class SparseRange : public testing::TestWithParam<std::uint64_t> {
     for (const mvccpb::KeyValue& kv : response.kvs()) found.push_back(kv.key());
     std::vector<std::string> wanted(expected.begin(), expected.end());
     if (limit > 0 && std::ssize(wanted) > limit) wanted.resize(static_cast<std::size_t>(limit));
+    if (limit < 0) wanted.clear();
     EXPECT_EQ(found, wanted) << "at " << at.main;
     EXPECT_EQ(response.count(), std::ssize(expected));
-    EXPECT_EQ(response.more(), wanted.size() < expected.size());
+    EXPECT_EQ(response.more(), limit > 0 && wanted.size() < expected.size());
     return absl::OkStatus();
   }
 
@@ -109,7 +111,7 @@ TEST_P(SparseRange, ReadsAtAnyRevisionFindWhatAWalkWould) {
     } else {
       Flip(fmt::format("{}/{:03}", rng_.Chance(3, 4) ? "q" : "r", rng_.Below(2 * kPastHolders)));
     }
-    const auto limit = static_cast<std::int64_t>(rng_.Below(3));
+    const auto limit = static_cast<std::int64_t>(rng_.Below(4)) - 1;
     if (rng_.Chance(1, 4)) {
       EXPECT_TRUE(Check(writer_.view(), writer_.including_request(), live_, limit).ok());
     }

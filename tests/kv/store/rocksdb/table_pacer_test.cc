@@ -14,6 +14,7 @@ namespace {
 class TablePacing : public testing::Test {
  protected:
   static constexpr int kFlush = 0;
+  static constexpr int kBulkWrite = -1;
   static constexpr int kMerge = 3;
 
   // Builds a table at `level` for 10 ms of CPU time, and returns its pauses. `written` arrives before each
@@ -53,6 +54,26 @@ TEST_F(TablePacing, AFlushThatStartsLateDoesNotPause) {
   EXPECT_FALSE(Build(kMerge, 1e-9).empty());
   pacer_.OnMemTableSealed({});
   EXPECT_FALSE(Build(kFlush, 1e-9).empty());
+}
+
+TEST_F(TablePacing, ASecondRequestEndsThePausesOfBothFlushes) {
+  pacer_.OnMemTableSealed({});
+  pacer_.OnFlushBegin(nullptr, {});
+  EXPECT_FALSE(Build(kFlush, 1e-9).empty());
+  pacer_.OnMemTableSealed({});
+  EXPECT_TRUE(Build(kFlush, 1e-9).empty());
+  pacer_.OnFlushCompleted(nullptr, {});
+  EXPECT_TRUE(Build(kFlush, 1e-9).empty());
+  pacer_.OnMemTableSealed({});
+  EXPECT_FALSE(Build(kFlush, 1e-9).empty());
+}
+
+TEST_F(TablePacing, TheTablesOfABulkWriteFallBehindTogether) {
+  pacer_.OnWritten(5);
+  pacer_.OnBulkWriteBegun();
+  EXPECT_FALSE(Build(kBulkWrite, 1e-9).empty());
+  pacer_.OnWritten(0.5);
+  EXPECT_TRUE(Build(kBulkWrite, 1e-9).empty());
 }
 
 TEST(TablePacer, PausesEndBeforeWritesAreThrottled) {
