@@ -14,6 +14,8 @@ from operation_callers import CLIENT_METHODS, SECONDS, Call, Fields, Rpc, Server
 ALL = {"key": b"/data/", "range_end": b"/data0"}
 MANY = 1000
 SMALL_LEASE, LARGE_LEASE = 1, 2
+LARGE_VALUES = 30
+PAST_HOLDERS = 200_000
 
 
 @dataclasses.dataclass
@@ -32,6 +34,10 @@ class Inputs:
     def __init__(self, server: Server, seed: int, keys: int) -> None:
         self.server, self.rng, self.keys = server, random.Random(seed), keys
         self.first_revision = server.put_all((self.key(i), self.value()) for i in range(keys))
+        for _ in range(keys * self.rng.randint(1, 3) // 100):
+            self.overwrite()
+        for i in range(self.rng.randint(LARGE_VALUES // 2, LARGE_VALUES)):
+            self.rpc.Put(key=b"/large/%d" % i, value=self.value(1 << 20))
         for lease in range(1, MANY + 1):
             self.rpc.LeaseGrant(ID=lease, TTL=9000)
         server.put_all(((b"/leased/" + self.name().encode(), b"") for _ in range(MANY)), LARGE_LEASE)
@@ -103,6 +109,17 @@ class Inputs:
 
     def path(self) -> pathlib.Path:
         return pathlib.Path(self.server.cluster.directory, self.name())
+
+    @functools.cached_property
+    def worn_lock(self) -> bytes:
+        """The name of a lock whose past holders are all in the history."""
+        self.server.put_all((b"/worn/%x" % self.rng.getrandbits(63), b"") for _ in range(PAST_HOLDERS))
+        self.rpc.DeleteRange(key=b"/worn/", range_end=b"/worn0")
+        return b"/worn"
+
+    def free(self, lock: bytes) -> bytes:
+        self.rpc.DeleteRange(key=lock + b"/4")
+        return lock
 
     @functools.cached_property
     def backup(self) -> pathlib.Path:
@@ -190,6 +207,7 @@ def whole_store() -> Iterator[Row]:
 def reads() -> Iterator[Row]:
     yield from rpc("Range, one key", "kv/range", lambda i: {"key": i.key()})
     yield from rpc("Range, serializable", "kv/range", lambda i: {"key": i.key(), "serializable": True})
+    yield from rpc("Range, 1 MB", "kv/range", lambda i: {"key": b"/large/%d" % i.rng.randrange(LARGE_VALUES // 2)}, most_calls=10)
     yield from rpc("Range, 1,000 keys", "kv/range", Inputs.span, by_cpu=False)
     yield from rpc("Txn, 100 reads", "kv/txn", lambda i: {"success": [{"request_range": {"key": i.key()}} for _ in range(100)]})
     yield from rpc("Watch, creation", "watch", lambda i: {"create_request": {"key": i.key()}}, responses=1)
@@ -233,6 +251,7 @@ def writes() -> Iterator[Row]:
     yield from rpc("LeaseRevoke", "lease/revoke", lambda i: {"ID": i.lease()})
     yield from rpc("LeaseRevoke, 1,000 keys", "lease/revoke", lambda i: {"ID": i.lease(MANY)}, most_calls=3)
     yield from rpc("Lock", "lock/lock", lambda i: {"name": i.name().encode(), "lease": 4})
+    yield from rpc("Lock, 200,000 past holders", "lock/lock", lambda i: {"name": i.free(i.worn_lock), "lease": 4}, most_calls=1)
     yield from rpc("Unlock", "lock/unlock", lambda i: {"key": i.rpc.Lock(name=i.name().encode(), lease=4).key})
     yield from rpc("Campaign", "election/campaign", lambda i: {"name": i.name().encode(), "lease": 4})
     yield from rpc("Proclaim", "election/proclaim", lambda i: {"leader": i.leader(), "value": i.value()})

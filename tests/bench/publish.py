@@ -57,6 +57,7 @@ def plan(folder: pathlib.Path, etcds: dict[str, pathlib.Path]) -> list[Part]:
         *(steady(disk, 620, 2, f"--disk={disk} --parts=5", f"{lean} --rate=5000 --duration=60") for disk in ("gp3", "p10")),
         steady("gp3-large", 260, 2, "--disk=gp3 --parts=5", f"{lean} --rate=500 --value-size=10000 --duration=24"),
         steady("low-latency", 330, 3, "--rounds=3", f"{lean} --max-p99=10 --duration=4"),
+        steady("half-peak", 260, 2, "--rounds=3 --half-peak", f"{lean} --duration=20"),
         steady("many-watchers", 340, 3, "--rounds=5", "--watchers=10000 --channels=8 --rate=10 --duration=20"),
         steady("frequent-events", 80, 3, "--rounds=5", "--watchers=100 --channels=8 --rate=500 --duration=4"),
         steady("threads", 35, 1, "--parts=5", "--lean --channels=3 --clients=1024 --duration=6"),

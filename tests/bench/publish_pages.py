@@ -225,6 +225,19 @@ def thread_rows(results: Results) -> Iterator[Sequence[str]]:
             yield label, f"{number(statistics.mean(micros))} µs", number(round(1e6 / statistics.mean(micros), -4))
 
 
+def half_peak_rows(results: Results) -> Iterator[Sequence[str]]:
+    for label, metric in (("Half of the server's own peak, in puts per second", RATE), ("Median latency at that rate", "p50_ms"),
+                          ("p99 latency at that rate; the goal is under 10 ms", "p99_ms")):
+        yield label, *(results.cell("half-peak", STEADY, metric, server) for server in SERVERS)
+
+
+def half_peak_table(results: Results) -> str:
+    """It names its program and the steal time, which can exceed the latency that it measures."""
+    setup, steal = results.setup, results.parts.get("half-peak", {}).get("steal", 0)
+    header = f"With {steal:.1f} % of steal time", setup["cairnd"], f"etcd {setup['etcd-new']}"
+    return table(header, half_peak_rows(results))
+
+
 def operation_rows(results: Results) -> Iterator[Sequence[str]]:
     for label, part in (("Without TLS", "operations"), ("With mutual TLS and a login", "operations-secure")):
         found = re.search(r"(\d+ of \d+) rows take at most half .*, and (\d+) take more .*; the worst is (.*), with (\S+)\.",
@@ -328,6 +341,7 @@ def regions(results: Results) -> dict[str, str]:
         "puts": str(Comparison(results, SUSTAINED)),
         "memory": str(Comparison(results, MEMORY)),
         "headline": compared_table(results, HEADLINE),
+        "half-peak": half_peak_table(results),
         "compared": compared_table(results, COMPARED),
         "disks": table(("Disk and load", "Measure", "cairn", f"etcd {setup['etcd-new']}", "cairn ÷ etcd (range of fifths)"),
                        disk_rows(results)),

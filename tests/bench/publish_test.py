@@ -61,6 +61,14 @@ class Publish(unittest.TestCase):
         save(self.folder / f"{MANY_WATCHERS.part}.json", {"report": {"rounds": {MANY_WATCHERS.load: rounds}}})
         self.assertIn(f"| {MANY_WATCHERS.label} | 30 ms | 60 ms | 3.4.1 | 0.03 (0.03–0.50) |", self.render())
 
+    def test_each_server_has_its_own_half_peak(self):
+        rounds = {f"{server}, three nodes": [{"per_second": rate, "p50_ms": 3, "p99_ms": p99, "errors": 0, "reached_rate": True}]
+                  for server, rate, p99 in (("cairn", 17000, 9), ("etcd", 5000, 40))}
+        save(self.folder / "half-peak.json", {"steal": 2.5, "report": {"rounds": {"Puts": rounds}}})
+        pages = self.render()
+        for row in ("| With 2.5 % of steal time | cairnd 9.9 (commit abc) |", "second | 17,000 | 5,000 |", "ms | 9.0 ms | 40 ms |"):
+            self.assertEqual(pages.count(row), len(PAGES))
+
     def test_errors_and_overload_are_shown(self):
         self.record("tls-new", LOW_RATE, [2000], [4000], errors=7, reached_rate=False)
         self.assertIn("| 2.0 ms (7 failed) (fell behind) |", self.render())

@@ -3,6 +3,7 @@
 /usr/bin/python3 tests/bench/steady_load.py --disk gp3 --parts 5 cairn=CAIRND etcd=ETCD -- --lean --rate 5000 --duration 60
 
 The arguments after -- are those of `cairn-bench put`. With --max-p99 and no --rate, the search starts below the server's peak.
+With --half-peak, each server first runs as long at its peak, and then gets half of that rate.
 --disk needs root and `./dev build release network_disk`. The result is one line of JSON, as from `cairn-bench compare --json`.
 """
 
@@ -71,8 +72,14 @@ def put(options, cluster, *arguments):
     return json.loads(run.stdout)
 
 
-def measure(options, cluster, devices, seed):
-    arguments = [*options.load, f"--seed={seed}", "--warm-up=0"]  # A warm-up's bytes and CPU would count for other puts.
+def half_peak(options, cluster):
+    """As a flag. The load's own flags give the duration, keys and values."""
+    load = [each for each in options.load if not each.startswith("--clients")]
+    return f"--rate={put(options, cluster, *load, '--clients=1024')['per_second'] / 2:.0f}"
+
+
+def measure(options, cluster, devices, seed, rate):
+    arguments = [*options.load, *rate, f"--seed={seed}", "--warm-up=0"]  # A warm-up's bytes and CPU would count for other puts.
     if any(each.startswith("--max-p99") for each in arguments) and not any(each.startswith("--rate") for each in arguments):
         peak = put(options, cluster, "--lean", "--clients=1024", "--duration=2")["per_second"]
         arguments.append(f"--rate={0.8 * peak:.0f}")
@@ -97,7 +104,8 @@ def measure_new_cluster(options, program):
             node.data = volume / "data"
             devices.append(device)
         with cluster:
-            return [measure(options, cluster, devices, seed) for seed in range(1, options.parts + 1)]
+            rate = [half_peak(options, cluster)] if options.half_peak else []
+            return [measure(options, cluster, devices, seed, rate) for seed in range(1, options.parts + 1)]
 
 
 def main():
@@ -106,6 +114,7 @@ def main():
     parser.add_argument("--disk", choices=DISKS, help="give each member such a volume")
     parser.add_argument("--rounds", type=int, default=1, help="new clusters of each server, in turns")
     parser.add_argument("--parts", type=int, default=1, help="how often the load runs on each cluster")
+    parser.add_argument("--half-peak", action="store_true", help="run the load at half of each server's own highest rate")
     parser.add_argument("--programs", type=pathlib.Path, default=ROOT / "build/release/bin",
                         help="the folder of cairn-bench and network_disk")
     end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
