@@ -66,7 +66,7 @@ class Publish(unittest.TestCase):
                   for server, rate, p99 in (("cairn", 17000, 9), ("etcd", 5000, 40))}
         save(self.folder / "half-peak.json", {"steal": 2.5, "report": {"rounds": {"Puts": rounds}}})
         pages = self.render()
-        for row in ("| With 2.5 % of steal time | cairnd 9.9 (commit abc) |", "second | 17,000 | 5,000 |", "ms | 9.0 ms | 40 ms |"):
+        for row in ("2.5 % of steal time | cairnd 9.9 (commit abc) |", "second | 17,000 | 5,000 |", "ms | 9.0 ms | 40 ms |"):
             self.assertEqual(pages.count(row), len(PAGES))
 
     def test_errors_and_overload_are_shown(self):

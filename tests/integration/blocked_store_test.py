@@ -80,7 +80,8 @@ class BlockedStoreTest(unittest.TestCase):
             backing = volume.with_suffix(".backing")
             backing.mkdir()
             volume.mkdir()
-            servers[node] = self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "bindfs", "-f", backing, volume]))
+            bindfs = ["setpriv", "--pdeathsig", "KILL", "bindfs", "-f", backing, volume]
+            servers[node] = self.enterContext(subprocess.Popen(bindfs))
             self.addCleanup(servers[node].terminate)
             wait_for(volume.is_mount, "the mount")
         self.check_each_follower(stalled)

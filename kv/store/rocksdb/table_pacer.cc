@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::chrono::microseconds kTableSlice{500};
 constexpr std::size_t kBytesBetweenClockReadings = 32 << 10;  // Each is a system call.
-constexpr std::size_t kRowOverheadBytes = 128;
+constexpr std::size_t kWorkOfARow = 128;                      // In bytes that take as long.
 
 std::chrono::nanoseconds CpuTimeOfThisThread() {
   timespec time{};
@@ -29,7 +29,7 @@ class TablePacer::Table final : public rocksdb::TablePropertiesCollector {
   rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
                              rocksdb::EntryType /*type*/, rocksdb::SequenceNumber /*sequence*/,
                              std::uint64_t /*file_size*/) override {
-    bytes_ += key.size() + value.size() + kRowOverheadBytes;
+    bytes_ += key.size() + value.size() + kWorkOfARow;
     if (bytes_ >= kBytesBetweenClockReadings) MaybePause();
     return rocksdb::Status::OK();
   }

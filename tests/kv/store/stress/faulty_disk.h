@@ -35,9 +35,9 @@ class UnsyncedChanges {
   void Renamed(const std::string& from, const std::string& to, std::optional<std::string> replaced);
   void DirectorySynced(const std::string& directory);
 
-  // Keeps a random prefix of each file's unsynced bytes and of each directory's unsynced names. Some sectors of
-  // the kept bytes read as zeros, as if the file's size had reached the disk before them.
-  // REQUIRES: no file is open.
+  // Keeps a random prefix of each file's unsynced bytes and of each directory's unsynced names. Some sectors
+  // of the kept bytes read as zeros, as if the file's size had reached the disk before them. REQUIRES: no
+  // file is open.
   void Lose(Rng& rng);
 
  private:
