@@ -85,7 +85,7 @@ class KvDatabase {
   // Thread-safe.
   [[nodiscard]] virtual Reader& reader() = 0;
 
-  // For the single applier thread (raft/replica/ports.h).
+  // For one applying thread at a time (raft/replica/ports.h).
   [[nodiscard]] virtual raft::StateMachine& state_machine() = 0;
 
   // Sets the receiver of applied revisions; may be null. `feed` must stay alive until it is replaced or the

@@ -219,7 +219,7 @@ class Reader {
   [[nodiscard]] virtual OperationCounts& operation_counts() = 0;
 };
 
-// Receives every applied revision; implemented by the watch hub. Calls come from the applier thread, in
+// Receives every applied revision; implemented by the watch hub. Calls come from one thread at a time, in
 // order, after the change is visible to Reader. They must not block.
 class RevisionFeed {
  public:

@@ -40,7 +40,7 @@ struct ApplyItem {
   }
 };
 
-// The replicated state machine. Unless noted otherwise, calls come from the applier thread, in order.
+// The replicated state machine. Unless noted otherwise, calls come from one thread at a time, in order.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;

@@ -67,8 +67,7 @@ class Replica final : public ReplicaEvents {
   void Tick();
   // As Core::deferrable_ticks(), but only a few while there are requests, and 0 if one waits for a tick.
   [[nodiscard]] int deferrable_ticks() const;
-  // Whether even the log's quickest syncs take a millisecond or more. A leader then holds batches only
-  // briefly.
+  // Whether even the log's quickest syncs take a millisecond or more. A leader then holds no batch.
   void SetLogIsSlow(bool slow) { log_is_slow_ = slow; }
   // If set, proposals wait for a turn at this time, unless a commit comes first.
   [[nodiscard]] std::optional<MonotonicTime> next_turn_at() const { return admission_.held_until(); }

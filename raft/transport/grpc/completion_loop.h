@@ -77,7 +77,7 @@ class CompletionLoop {
   Timer After(std::chrono::milliseconds delay, Task task);
   void Cancel(Timer timer) { timers_.erase(timer); }
 
-  // Runs `task` in a turn, once the replica has had its turn for what was received. The loop's thread only.
+  // Runs `task` in a turn, once the replica has had its turn for what was received. The polling thread only.
   void AfterReplicaTurn(Task task) { after_replica_turn_.push_back(std::move(task)); }
 
   // Any thread.
@@ -115,7 +115,7 @@ class CompletionLoop {
   const std::string name_;
   std::unique_ptr<grpc::CompletionQueue> queue_;
   Task after_poll_;
-  std::vector<Task> after_replica_turn_;  // The loop's thread only.
+  std::vector<Task> after_replica_turn_;  // The loop's thread, or its stand-in.
   Kind kind_ = Kind::kBackground;
   Thread thread_;
 
