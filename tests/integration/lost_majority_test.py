@@ -209,6 +209,9 @@ class EmptyDisksTest(LostMajorityCase):
         wipe(*kept)
         start_listening(*kept)
         self.cluster.wait_ready(kept)
+        # A member serves a read once it is published. Before that it gives way to the stray, as a restored member must.
+        for node in kept:
+            ctl(node.client, "--command-timeout=30s", "get", "first")
         stop(*kept)
         for node in kept:
             node.joins = self.cluster.founders
