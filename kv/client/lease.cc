@@ -1,5 +1,8 @@
 #include "kv/client/lease.h"
 
+#include <algorithm>
+#include <chrono>
+
 namespace cairn::kv::client {
 
 absl::StatusOr<pb::LeaseGrantResponse> Lease::Grant(std::chrono::seconds ttl, std::int64_t id,
@@ -35,7 +38,12 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
   pb::LeaseKeepAliveRequest request;
   request.set_id(id);
   pb::LeaseKeepAliveResponse response;
+  std::chrono::milliseconds patience = Bounded(options).attempt_timeout;
   const auto renew = [&](pb::Lease::Stub& stub, grpc::ClientContext& context) -> grpc::Status {
+    // Even a sole endpoint gets a new stream: etcd's gRPC proxy drops a response that is faster than its own
+    // count of the requests.
+    context.set_deadline(std::min(context.deadline(), std::chrono::system_clock::now() + patience));
+    patience = Bounded(2 * patience);
     // A member without a leader then fails at once, which triggers failover.
     RequireLeader(context);
     const auto stream = stub.LeaseKeepAlive(&context);

@@ -1,6 +1,10 @@
 #include "kv/client/lease.h"
 
+#include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
+
+#include <atomic>
+#include <string>
 
 #include "kv/client/client.h"
 #include "raft/base/status.h"
@@ -109,6 +113,40 @@ TEST(Lease, KeepAliveOnceRenewsItAndEndsItsStream) {
   EXPECT_EQ(response->ttl(), 30);
   ASSERT_EQ(cluster.renewals().size(), 1U);
   EXPECT_TRUE(cluster.renewals()[0].wanted_leader);
+}
+
+class LosesFirstResponse final : public pb::Lease::Service {
+ public:
+  grpc::Status LeaseKeepAlive(
+      grpc::ServerContext* /*context*/,
+      grpc::ServerReaderWriter<pb::LeaseKeepAliveResponse, pb::LeaseKeepAliveRequest>* stream) override {
+    for (pb::LeaseKeepAliveRequest request; stream->Read(&request);) {
+      pb::LeaseKeepAliveResponse response;
+      response.set_id(request.id());
+      response.set_ttl(30);
+      if (requests_++ > 0) stream->Write(response);
+    }
+    return grpc::Status::OK;
+  }
+
+ private:
+  std::atomic<int> requests_ = 0;
+};
+
+TEST(Lease, KeepAliveOnceAsksItsSoleEndpointAgainAfterALostResponse) {
+  LosesFirstResponse proxy;
+  int port = 0;
+  const auto server = grpc::ServerBuilder()
+                          .AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port)
+                          .RegisterService(&proxy)
+                          .BuildAndStart();
+  Client client({*ParseEndpoint("127.0.0.1:" + std::to_string(port))});
+  CallOptions options;
+  options.attempt_timeout = milliseconds(100);
+  options.timeout = seconds(20);
+  const auto response = client.lease().KeepAliveOnce(7, options);
+  ASSERT_TRUE(response.ok()) << MessageOf(response.status());
+  EXPECT_EQ(response->ttl(), 30);
 }
 
 TEST(Lease, KeepAliveOnceOfAMissingLeaseIsNotFound) {
