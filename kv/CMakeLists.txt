@@ -1,18 +1,18 @@
 # The layers (README.md), lowest first. A folder includes only those before it, or the build fails.
 cairn_layers(
-  tls client model limits config telemetry/log telemetry/usage telemetry/trace telemetry/profile telemetry/diagnosis
+  tls client model limits config telemetry/log telemetry/usage telemetry/trace feature/profile feature/diagnosis
   auth lease store watch apply
-  datadir space membership supervisor integrity integrity/repair
+  datadir space membership supervisor integrity feature/repair/protocol
   api/protocol api/port/net api/port/http api/port/http2 api/port/peer api/async api/access api/backend api/rpc api/services api/peer
   api/gateway api/admin api
-  recovery/objects recovery/backup recovery/repair recovery/archive etcd/format etcd/compare etcd/swap etcd/takeover
-  node)
+  feature/recovery/objects feature/recovery/backup feature/repair/offline feature/recovery/archive feature/etcd/format feature/etcd/compare feature/etcd/swap feature/etcd/takeover
+  assembly node)
 
 find_library(CAIRN_CRYPT crypt REQUIRED)
 
 # A library is defined in the lowest folder that has all its sources. Libraries are few, because each compiles the same
 # templates again (docs/internals/architecture.md).
-foreach(folder tls client config telemetry api recovery etcd node)
+foreach(folder tls client config telemetry api feature node)
   add_subdirectory(${folder})
 endforeach()
 
@@ -77,7 +77,7 @@ cairn_library(cairn_maintenance
           supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc supervisor/reports.cc supervisor/run_check.cc
           supervisor/strangers.cc supervisor/supervisor.cc
           integrity/quarantine.cc integrity/scrub.cc integrity/state_comparison.cc
-          integrity/repair/repair_procedure.cc integrity/repair/service.cc integrity/repair/source_search.cc
+          feature/repair/protocol/repair_procedure.cc feature/repair/protocol/service.cc feature/repair/protocol/source_search.cc
   DEPS cairn_apply cairn_checked_channel cairn_config cairn_kv_model cairn_log cairn_proto_admin cairn_proto_etcd
        cairn_proto_server cairn_replica cairn_store cairn_telemetry cairn_transport absl::any_invocable absl::synchronization
        absl::time OpenSSL::Crypto
@@ -86,24 +86,24 @@ cairn_library(cairn_maintenance
 # Backups and etcd's files. It links no server, and no libcurl.
 pkg_check_modules(sodium REQUIRED IMPORTED_TARGET GLOBAL libsodium)
 cairn_library(cairn_backup
-  SOURCES recovery/objects/encrypted_store.cc recovery/objects/staged_file.cc recovery/objects/timed_calls.cc
-          recovery/backup/backup_input.cc
-          recovery/backup/backup_directory.cc recovery/backup/backup_format.cc recovery/backup/backup_reader.cc
-          recovery/backup/backup_schedule.cc recovery/backup/backup_source.cc recovery/backup/restored_directory.cc
-          etcd/format/bolt.cc etcd/format/etcd_auth.cc etcd/format/etcd_schema.cc etcd/format/etcd_snapshot.cc
-          etcd/format/etcd_source.cc etcd/format/etcd_wal.cc etcd/format/export_backup.cc etcd/format/export_store.cc
-          etcd/format/import_store.cc etcd/format/backup_file.cc
-          etcd/swap/agreement.cc etcd/swap/compared_data.cc etcd/swap/comparison.cc etcd/swap/etcd_log.cc etcd/swap/etcd_members.cc
-          etcd/swap/etcd_release.cc etcd/swap/layout.cc etcd/swap/replay.cc
+  SOURCES feature/recovery/objects/encrypted_store.cc feature/recovery/objects/staged_file.cc feature/recovery/objects/timed_calls.cc
+          feature/recovery/backup/backup_input.cc
+          feature/recovery/backup/backup_directory.cc feature/recovery/backup/backup_format.cc feature/recovery/backup/backup_reader.cc
+          feature/recovery/backup/backup_schedule.cc feature/recovery/backup/backup_source.cc feature/recovery/backup/restored_directory.cc
+          feature/etcd/format/bolt.cc feature/etcd/format/etcd_auth.cc feature/etcd/format/etcd_schema.cc feature/etcd/format/etcd_snapshot.cc
+          feature/etcd/format/etcd_source.cc feature/etcd/format/etcd_wal.cc feature/etcd/format/export_backup.cc feature/etcd/format/export_store.cc
+          feature/etcd/format/import_store.cc feature/etcd/format/backup_file.cc
+          feature/etcd/swap/agreement.cc feature/etcd/swap/compared_data.cc feature/etcd/swap/comparison.cc feature/etcd/swap/etcd_log.cc feature/etcd/swap/etcd_members.cc
+          feature/etcd/swap/etcd_release.cc feature/etcd/swap/layout.cc feature/etcd/swap/replay.cc
   DEPS cairn_apply cairn_config cairn_json cairn_maintenance cairn_proto_admin cairn_proto_server cairn_store cairn_telemetry
        absl::strings absl::synchronization absl::time OpenSSL::Crypto PkgConfig::sodium
   PCH grpc)
 
 # The member, with the repair and the swap, which serve its ports while it is not running.
 cairn_library(cairn_node
-  SOURCES recovery/repair/offline_probes.cc recovery/repair/offline_repair.cc recovery/repair/peer_client.cc
-          recovery/repair/repair_server.cc recovery/repair/report.cc
-          etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc etcd/swap/peers.cc
+  SOURCES feature/repair/offline/offline_probes.cc feature/repair/offline/offline_repair.cc feature/repair/offline/peer_client.cc
+          feature/repair/offline/repair_server.cc feature/repair/offline/report.cc
+          feature/etcd/swap/conversion.cc feature/etcd/swap/converted_store.cc feature/etcd/swap/inspect.cc feature/etcd/swap/participant.cc feature/etcd/swap/peers.cc
           node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
           node/node_tls.cc
           node/parts/archive.cc node/parts/backups.cc node/parts/clock_comparison.cc

@@ -24,10 +24,10 @@
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/locked_directory.h"
 #include "kv/datadir/member_folder.h"
+#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/model/text.h"
 #include "kv/node/node_options.h"
 #include "kv/node/supervision/report_exchange.h"
-#include "kv/recovery/repair/offline_probes.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/tls/issue.h"
 #include "raft/base/status.h"
@@ -94,7 +94,7 @@ api::HttpResponse RespondWithoutData(const api::HttpRequest& request) {
   const bool is_liveness =
       request.path == "/health" && (request.Header("user-agent").starts_with("kube-probe/") ||
                                     request.QueryValues("serializable") == std::vector<std::string>{"true"});
-  return recovery::OfflineProbes::Health(is_liveness ? "" : kWaitsForData);
+  return repair::OfflineProbes::Health(is_liveness ? "" : kWaitsForData);
 }
 
 // The ports of the waiting process. To its peers it is a member that may have data and does not respond, so
@@ -122,7 +122,7 @@ class WaitingPorts {
  private:
   std::atomic<bool> called_ = false;
   NodeTls tls_;
-  std::optional<recovery::OfflineProbes> probes_;
+  std::optional<repair::OfflineProbes> probes_;
   api::OfflinePeerServer peers_;
 };
 

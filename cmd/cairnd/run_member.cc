@@ -113,7 +113,7 @@ class MemberRunner {
   void OnFatal(const absl::Status& status);
   absl::Status TakeFatal();
   int Shutdown(Node& node, const absl::Status& reason);
-  std::optional<int> Repair(const recovery::Damage& damage, recovery::IfRepairFails if_fails);
+  std::optional<int> Repair(const repair::Damage& damage, repair::IfRepairFails if_fails);
 
   Settings settings_;
   const std::string given_log_directory_ = settings_.log_directory;
@@ -206,19 +206,19 @@ std::optional<int> MemberRunner::RunOnce() {
       Node::Start(settings_, resources_, clock_, repairs_, *admission,
                   [this](const absl::Status& status) { OnFatal(status); });
   if (!node.ok()) {
-    const std::optional<recovery::Damage> damage = recovery::DamageOf(node.status());
+    const std::optional<repair::Damage> damage = repair::DamageOf(node.status());
     if (!damage) return RejoinOrFail({.status = node.status()});
     if (settings_.self_repair && !settings_.force_new_cluster)
-      return Repair(*damage, recovery::IfRepairFails::kRetry);
-    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, recovery::kDamageAdvice)));
+      return Repair(*damage, repair::IfRepairFails::kRetry);
+    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, repair::kDamageAdvice)));
   }
   settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
   awaits_first_run_ = false;
   RecordCluster();
   const absl::Status ended = Serve(**node);
   if (ended.ok()) UpdateMemberFolder();
-  const std::optional<recovery::Damage> damage =
-      ended.ok() ? (*node)->RepairableDamage() : recovery::DamageOf(ended);
+  const std::optional<repair::Damage> damage =
+      ended.ok() ? (*node)->RepairableDamage() : repair::DamageOf(ended);
   const bool rejoins = !damage && CanRejoinAfter(ended, settings_);
   if (!rejoins && (!damage || !settings_.self_repair)) return Shutdown(**node, ended);
 
@@ -232,8 +232,7 @@ std::optional<int> MemberRunner::RunOnce() {
   // Quarantine turns off compactions, which may avoid the failure. A second one shows that it does not.
   const bool failed_again =
       !ended.ok() && std::exchange(repairs_at_last_failure_, repairs_.completed) == repairs_.completed;
-  return Repair(*damage,
-                failed_again ? recovery::IfRepairFails::kRetry : recovery::IfRepairFails::kQuarantine);
+  return Repair(*damage, failed_again ? repair::IfRepairFails::kRetry : repair::IfRepairFails::kQuarantine);
 }
 
 absl::Status MemberRunner::Serve(Node& node) {
@@ -264,7 +263,7 @@ absl::Status MemberRunner::Serve(Node& node) {
       NotifySystemd("READY=1");
     }
   }
-  return recovery::MarkDamage(TakeFatal(), /*in_store=*/true);
+  return repair::MarkDamage(TakeFatal(), /*in_store=*/true);
 }
 
 // Not fatal: a member must also start on a full disk.
@@ -313,7 +312,7 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
                                                                                                : kExitFailed;
 }
 
-std::optional<int> MemberRunner::Repair(const recovery::Damage& damage, recovery::IfRepairFails if_fails) {
+std::optional<int> MemberRunner::Repair(const repair::Damage& damage, repair::IfRepairFails if_fails) {
   const files::ScopedNeed need(files::Need::kVital);
   PinnedPaths locks;
   for (const std::string& directory : {settings_.data_directory, settings_.log_directory})

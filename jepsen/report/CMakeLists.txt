@@ -1,8 +1,8 @@
-# cairn_page_files(HEADER NAMESPACE file...): embeds a page's files, after those of kv/api/admin/ui/common,
+# cairn_page_files(HEADER NAMESPACE file...): embeds a page's files, after those of kv/feature/ui/page/common,
 # in a generated header. Paths are relative to the root.
 function(cairn_page_files header namespace)
   set(out ${CMAKE_BINARY_DIR}/generated/${header})
-  set(common kv/api/admin/ui/common)
+  set(common kv/feature/ui/page/common)
   set(parts ${common}/base.css ${common}/dom.js ${common}/chart.js ${ARGN})
   list(TRANSFORM parts PREPEND ${CMAKE_SOURCE_DIR}/)
   list(JOIN parts "," files)

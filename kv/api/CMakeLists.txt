@@ -39,13 +39,13 @@ set(page_files common/base.css common/dom.js common/chart.js
     page.html page.css api.js view.js bytes.js address.js permissions.js charts.js overview.js recovery.js slow.js usage.js
     protobuf.js quoting.js kubernetes.js level.js value.js
     key_history.js live_changes.js key_details.js keys.js leases.js locks.js page.js)
-list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/admin/ui/)
+list(TRANSFORM page_files PREPEND ${PROJECT_SOURCE_DIR}/kv/feature/ui/page/)
 list(JOIN page_files "," joined)
 set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)
 add_custom_command(
   OUTPUT ${page_source}
-  COMMAND ${CMAKE_COMMAND} -DOUT=${page_source} -DFILES=${joined} -P ${CMAKE_CURRENT_SOURCE_DIR}/admin/ui/embed.cmake
-  DEPENDS ${page_files} admin/ui/embed.cmake ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake
+  COMMAND ${CMAKE_COMMAND} -DOUT=${page_source} -DFILES=${joined} -P ${PROJECT_SOURCE_DIR}/kv/feature/ui/page/embed.cmake
+  DEPENDS ${page_files}  ../feature/ui/page/embed.cmake ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake
   VERBATIM)
 
 cairn_library(cairn_api

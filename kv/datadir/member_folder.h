@@ -33,8 +33,8 @@ class MemberFolder {
 
   // Fails if the folder is a volume of its own, so that the rest of the data directory may not be persistent.
   [[nodiscard]] absl::Status CheckSameVolume() const;
-  // Fails if the folder was deleted, replaced or moved without cairn's data. kv/etcd/swap checks etcd's files
-  // in a converted directory. Writes nothing.
+  // Fails if the folder was deleted, replaced or moved without cairn's data. kv/feature/etcd/swap checks
+  // etcd's files in a converted directory. Writes nothing.
   [[nodiscard]] absl::Status CheckUnchanged() const;
 
   // Writes a new placeholder, after which copies of earlier ones are rejected. Leaves etcd's files and a

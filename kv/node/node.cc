@@ -20,7 +20,10 @@
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/identity.h"
 #include "kv/datadir/storage_guard.h"
-#include "kv/etcd/format/export_store.h"
+#include "kv/feature/etcd/format/export_store.h"
+#include "kv/feature/profile/profiler.h"
+#include "kv/feature/recovery/backup/backup_source.h"
+#include "kv/feature/repair/offline/peer_client.h"
 #include "kv/lease/lessor.h"
 #include "kv/membership/empty_founder.h"
 #include "kv/membership/force_new_cluster.h"
@@ -37,12 +40,9 @@
 #include "kv/node/node_tls.h"
 #include "kv/node/parts/archive.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/backup/backup_source.h"
-#include "kv/recovery/repair/peer_client.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/event_logger.h"
 #include "kv/telemetry/log/log.h"
-#include "kv/telemetry/profile/profiler.h"
 #include "kv/watch/hub.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
@@ -101,9 +101,9 @@ class RunningNode final : public Node {
   [[nodiscard]] bool IsReady() const override {
     return replica_->status().leader && std::ranges::all_of(parts_, &Part::IsReady);
   }
-  [[nodiscard]] std::optional<recovery::Damage> RepairableDamage() const override {
+  [[nodiscard]] std::optional<repair::Damage> RepairableDamage() const override {
     if (!majority_monitor_ || !majority_monitor_->can_repair()) return std::nullopt;
-    return recovery::DamageOfFinding(storage_.corruption_state().finding(), storage_.directory().log_path());
+    return repair::DamageOfFinding(storage_.corruption_state().finding(), storage_.directory().log_path());
   }
 
  private:
@@ -151,7 +151,7 @@ class RunningNode final : public Node {
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<ApiServer> api_;
   std::unique_ptr<api::PeerPortServer> peer_server_;
-  std::optional<recovery::MajorityMonitor> majority_monitor_;
+  std::optional<repair::MajorityMonitor> majority_monitor_;
   std::optional<EventLogger> event_logger_;
   bool stopped_ = false;
 };
@@ -507,18 +507,18 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, cons
   return node;
 }
 
-absl::Status RepairMember(const Settings& settings, const Resources& resources, recovery::Damage damage,
-                          recovery::IfRepairFails if_fails, RepairHistory& history) {
+absl::Status RepairMember(const Settings& settings, const Resources& resources, repair::Damage damage,
+                          repair::IfRepairFails if_fails, RepairHistory& history) {
   NodeTls tls;
-  const auto open_environment = [&]() -> absl::StatusOr<recovery::RepairEnvironment> {
+  const auto open_environment = [&]() -> absl::StatusOr<repair::RepairEnvironment> {
     CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
-    return recovery::RepairEnvironment{
+    return repair::RepairEnvironment{
         .api = ListeningApiOptionsOf(settings, resources, tls),
         .database = DatabaseOptionsOf(settings, resources),
         .peer_credentials = tls.outbound(),
         .reload_tls = [&tls] { static_cast<void>(tls.Step(steady_clock::now())); }};
   };
-  return recovery::RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
+  return repair::RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
 }
 
 }  // namespace cairn::kv::node

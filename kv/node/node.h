@@ -11,8 +11,8 @@
 #include "kv/config/settings.h"
 #include "kv/datadir/identity.h"
 #include "kv/datadir/repair_files.h"
+#include "kv/feature/repair/offline/offline_repair.h"
 #include "kv/node/resources/resources.h"
-#include "kv/recovery/repair/offline_repair.h"
 #include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::kv::node {
@@ -42,7 +42,7 @@ class Node {
   [[nodiscard]] virtual bool IsReady() const = 0;
 
   // Set once this member is quarantined and the others can repair it. The owner then stops it.
-  [[nodiscard]] virtual std::optional<recovery::Damage> RepairableDamage() const = 0;
+  [[nodiscard]] virtual std::optional<repair::Damage> RepairableDamage() const = 0;
 
   // Transfers leadership, stops accepting requests, drains those in flight for up to `timeout`, and flushes
   // the store. Returns the flush's status; a failed flush loses nothing, because the log has all entries.
@@ -50,7 +50,7 @@ class Node {
 };
 
 // Runs RepairOffline() with the ports, TLS files and store options of the member. REQUIRES: no Node exists.
-absl::Status RepairMember(const Settings& settings, const Resources& resources, recovery::Damage damage,
-                          recovery::IfRepairFails if_fails, RepairHistory& history);
+absl::Status RepairMember(const Settings& settings, const Resources& resources, repair::Damage damage,
+                          repair::IfRepairFails if_fails, RepairHistory& history);
 
 }  // namespace cairn::kv::node

@@ -1,8 +1,8 @@
 #include "kv/node/node_conversion.h"
 
-#include "kv/etcd/swap/conversion.h"
+#include "kv/assembly/preflight/preflight.h"
+#include "kv/feature/etcd/swap/conversion.h"
 #include "kv/node/node_options.h"
-#include "kv/node/preflight/preflight.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::node {
@@ -12,7 +12,7 @@ absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources
   NodeTls tls;
   const auto open_environment = [&]() -> absl::StatusOr<etcd::swap::SwapEnvironment> {
     on_conversion();
-    CAIRN_RETURN_IF_ERROR(CheckBeforeSwap(settings, Ports::kFree));
+    CAIRN_RETURN_IF_ERROR(assembly::CheckBeforeSwap(settings, assembly::Ports::kFree));
     CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
     return etcd::swap::SwapEnvironment{
         .api = ListeningApiOptionsOf(settings, resources, tls),

@@ -10,7 +10,8 @@
 namespace cairn::kv::node {
 
 // Runs before Node::Start(). If the data directory is etcd's, calls `on_conversion` and converts it
-// (kv/etcd/swap). In a converted directory, points `settings` to the Raft log, which cannot share etcd's
+// (kv/feature/etcd/swap). In a converted directory, points `settings` to the Raft log, which cannot share
+// etcd's
 // --wal-dir.
 absl::Status ConvertEtcdDirectory(Settings& settings, const Resources& resources,
                                   const std::function<void()>& on_conversion);

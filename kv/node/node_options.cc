@@ -9,8 +9,8 @@
 #include "cairn_version.h"
 #include "kv/apply/command_keys.h"
 #include "kv/apply/command_table.h"
+#include "kv/feature/profile/profiler.h"
 #include "kv/telemetry/log/log.h"
-#include "kv/telemetry/profile/profiler.h"
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 

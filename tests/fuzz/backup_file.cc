@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/recovery/backup/backup_reader.h"
+#include "kv/feature/recovery/backup/backup_reader.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"

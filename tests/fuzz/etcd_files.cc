@@ -1,12 +1,12 @@
-#include "tests/kv/etcd/format/etcd_files.h"
+#include "tests/kv/feature/etcd/format/etcd_files.h"
 
 #include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "kv/etcd/format/etcd_auth.h"
-#include "kv/etcd/format/etcd_wal.h"
+#include "kv/feature/etcd/format/etcd_auth.h"
+#include "kv/feature/etcd/format/etcd_wal.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 

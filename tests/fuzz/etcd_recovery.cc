@@ -1,9 +1,9 @@
-#include "kv/etcd/swap/etcd_log.h"
-#include "kv/etcd/swap/etcd_members.h"
-#include "kv/etcd/swap/etcd_release.h"
+#include "kv/feature/etcd/swap/etcd_log.h"
+#include "kv/feature/etcd/swap/etcd_members.h"
+#include "kv/feature/etcd/swap/etcd_release.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
-#include "tests/kv/etcd/swap/etcd_messages.h"
+#include "tests/kv/feature/etcd/swap/etcd_messages.h"
 
 namespace cairn::fuzz {
 namespace {

@@ -1,13 +1,14 @@
-// What kv/recovery/objects reads: its settings, the responses of AWS's services, and encrypted objects.
+// What kv/feature/recovery/objects reads: its settings, the responses of AWS's services, and encrypted
+// objects.
 
 #include "kv/config/settings_text.h"
 #include "kv/config/urls.h"
-#include "kv/recovery/objects/encrypted_store.h"
-#include "kv/recovery/objects/s3/aws_config.h"
-#include "kv/recovery/objects/s3/aws_responses.h"
+#include "kv/feature/recovery/objects/encrypted_store.h"
+#include "kv/feature/recovery/objects/s3/aws_config.h"
+#include "kv/feature/recovery/objects/s3/aws_responses.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
-#include "tests/kv/recovery/objects/memory_objects.h"
+#include "tests/kv/feature/recovery/objects/memory_objects.h"
 
 namespace cairn::fuzz {
 namespace {

@@ -131,7 +131,7 @@ class DoctorCommandsTest(unittest.TestCase):
         self.assertFalse(problems, "\n".join(sorted(problems)))
         table = (ROOT / "docs/operating/monitoring.md").read_text().partition("| Subject | Checks |")[2].partition("\n\n")[0]
         self.assertEqual(seen, set(re.findall(r"`([\w-]+)`", table)))
-        sources = "".join(file.read_text() for file in (ROOT / "kv/telemetry/diagnosis").glob("*.cc"))
+        sources = "".join(file.read_text() for file in (ROOT / "kv/feature/diagnosis/checks").glob("*.cc"))
         self.assertLessEqual(set(re.findall(r'\.check = "([\w-]+)"', sources)), seen)
 
     def test_in_a_pod_commands_do_not_name_its_own_loopback_address(self):

@@ -1,4 +1,4 @@
-"""Calls kv/recovery/objects through objects_shell, and has the tests that every destination must pass."""
+"""Calls kv/feature/recovery/objects through objects_shell, and has the tests that every destination must pass."""
 
 import json
 import os

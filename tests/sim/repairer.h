@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "kv/integrity/repair/repair_procedure.h"
+#include "kv/feature/repair/protocol/repair_procedure.h"
 
 namespace cairn::sim {
 

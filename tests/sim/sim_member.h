@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/integrity/repair/repair_procedure.h"
+#include "kv/feature/repair/protocol/repair_procedure.h"
 #include "kv/model/member.h"
 #include "raft/base/types.h"
 #include "tests/kv/store/memory/memory_store_directory.h"

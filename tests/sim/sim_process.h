@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "kv/apply/database.h"
-#include "kv/integrity/repair/service.h"
+#include "kv/feature/repair/protocol/service.h"
 #include "kv/lease/lessor.h"
 #include "kv/lease/promises.h"
 #include "kv/membership/member_changes.h"

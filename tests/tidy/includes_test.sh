@@ -28,7 +28,7 @@ rules() {
   rule "raft/lineage" '"raft/(log|transport|replica)/' "the replica and the transport share the lineage"
   rule "raft" '"(kv|cmd|tests)/' "raft replicates opaque bytes"
   rule "kv" '"(cmd|tests)/' "kv is a library"
-  rule "kv/etcd" '"kv/recovery/archive/' "the archive is optional"
+  rule "kv/feature/etcd" '"kv/feature/recovery/archive/' "the archive is optional"
   rule "cmd" '"tests/' "programs do not need tests"
   rule "kv/api kv/apply kv/store" '"kv/(datadir|config)/' "these get options, not the member's flags and files"
   rule "kv/client" '"(kv/(?!client/|tls/(dial_credentials|dial_protocol|identity|path|probe|trust_store)\.h)|raft/(?!base/))' \
@@ -60,7 +60,7 @@ plant raft/transport/a.cc '#include "kv/model/command.h"'
 plant kv/store/a.h '#include "cmd/cairnd/heap.h"'
 plant cmd/cairnd/a.cc '#include "tests/sim/sim_disk.h"'
 plant jepsen/run/a.cc '#include "kv/store/writer.h"'
-plant kv/etcd/a.h '#include "kv/recovery/archive/target.h"'
+plant kv/feature/etcd/a.h '#include "kv/feature/recovery/archive/target.h"'
 plant kv/apply/a.h '#include "kv/config/settings.h"'
 plant kv/client/a.h '#include "kv/api/protocol/wire.h"'
 plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'

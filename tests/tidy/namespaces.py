@@ -4,15 +4,16 @@ import pathlib
 import re
 import sys
 
-# These folders' files are never directly in cairn::kv.
-OWN_NAMESPACE = {"auth", "client", "etcd", "node", "recovery", "tls"}
+# The files of these folders, and those of a feature, are never directly in cairn::kv.
+OWN_NAMESPACE = {"assembly", "auth", "client", "node", "tls"}
 
 
 def fits(path, namespace):
     """The last name may also be the first word of the file's, as in kv::errors."""
     names = namespace.split("::")
     folders = iter(["cairn", *path.parts[:-1], path.stem.split("_")[0]])
-    required = ["cairn", "kv", *OWN_NAMESPACE.intersection([path.parts[1]])]
+    own = [path.parts[2]] if path.parts[1] == "feature" else OWN_NAMESPACE.intersection([path.parts[1]])
+    required = ["cairn", "kv", *own]
     return names[:len(required)] == required and all(name in folders for name in names)
 
 
@@ -27,5 +28,5 @@ def misplaced(root):
 if __name__ == "__main__":
     assert fits(pathlib.Path("kv/telemetry/trace/span.h"), "cairn::kv::trace")
     assert not fits(pathlib.Path("kv/config/flags.h"), "cairn::kv::node")
-    assert not fits(pathlib.Path("kv/etcd/swap/peers.h"), "cairn::kv")
+    assert not fits(pathlib.Path("kv/feature/etcd/swap/peers.h"), "cairn::kv")
     sys.exit("\n".join(misplaced(pathlib.Path(sys.argv[1]))) or 0)

@@ -7,7 +7,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/command_context.h"
-#include "kv/etcd/compare/members.h"
+#include "kv/feature/etcd/compare/members.h"
 
 namespace cairn::ctl {
 

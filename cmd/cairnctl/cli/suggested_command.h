@@ -1,7 +1,7 @@
 #pragma once
 
 #include "cmd/cairnctl/cli/global_options.h"
-#include "kv/telemetry/diagnosis/commands.h"
+#include "kv/feature/diagnosis/checks/commands.h"
 
 namespace cairn::ctl {
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/feature/diagnosis/checks/reports.h"
 #include "kv/model/prefix_quota.h"
-#include "kv/telemetry/diagnosis/reports.h"
 #include "raft/json/json.h"
 
 namespace cairn::ctl {

@@ -39,7 +39,7 @@ struct ApiOptions {
   std::function<void(api::MetricFamilies&)> add_metrics = nullptr;
   std::function<void(cairn::v1::MemberDetails&)> add_details = nullptr;  // The same for each Diagnose.
 
-  // As in kv/telemetry/profile/profiler.h.
+  // As in kv/feature/profile/profiler.h.
   struct Profiler {
     absl::StatusOr<std::string> (*cpu)(absl::FunctionRef<void()> wait);
     absl::StatusOr<std::string> (*heap)();

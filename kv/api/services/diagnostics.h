@@ -8,7 +8,7 @@
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/sizes/prefix_sizes.h"
-#include "kv/telemetry/diagnosis/history.h"
+#include "kv/feature/diagnosis/checks/history.h"
 #include "raft/transport/options.h"
 
 namespace cairn::kv::api {

@@ -4,7 +4,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/backend/backend.h"
-#include "kv/telemetry/diagnosis/history.h"
+#include "kv/feature/diagnosis/checks/history.h"
 
 namespace cairn::kv::api {
 

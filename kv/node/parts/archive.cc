@@ -8,10 +8,10 @@
 
 #include "kv/config/urls.h"
 #include "kv/datadir/checksummed_file.h"
+#include "kv/feature/recovery/objects/open_store.h"
 #include "kv/model/text.h"
 #include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/objects/open_store.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/checksum.h"
 

@@ -4,9 +4,9 @@
 #include <optional>
 #include <string>
 
+#include "kv/feature/recovery/archive/archiver.h"
+#include "kv/feature/recovery/objects/encrypted_store.h"
 #include "kv/node/parts/part.h"
-#include "kv/recovery/archive/archiver.h"
-#include "kv/recovery/objects/encrypted_store.h"
 
 namespace cairn::kv::node {
 

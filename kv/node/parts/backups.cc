@@ -6,10 +6,10 @@
 #include <filesystem>
 
 #include "cairn_version.h"
+#include "kv/feature/recovery/backup/backup_directory.h"
 #include "kv/model/text.h"
 #include "kv/node/parts/archive.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/backup/backup_directory.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 

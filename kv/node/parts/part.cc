@@ -4,7 +4,7 @@
 
 #include "kv/api/protocol/peer_messages.h"
 #include "kv/apply/kv_result.h"
-#include "kv/integrity/repair/source_search.h"
+#include "kv/feature/repair/protocol/source_search.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::node {

@@ -5,10 +5,10 @@
 #include <memory>
 
 #include "kv/datadir/repair_files.h"
+#include "kv/feature/recovery/backup/backup_schedule.h"
 #include "kv/membership/member_changes.h"
 #include "kv/node/node_auth.h"
 #include "kv/node/parts/part.h"
-#include "kv/recovery/backup/backup_schedule.h"
 
 namespace cairn::kv::node {
 

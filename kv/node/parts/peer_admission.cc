@@ -12,7 +12,7 @@
 
 #include "cairn/repair.pb.h"
 #include "kv/config/urls.h"
-#include "kv/integrity/repair/procedure.h"
+#include "kv/feature/repair/protocol/procedure.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/node/parts/parts.h"
 #include "kv/store/schema/schema.h"

@@ -1,8 +1,8 @@
 #include <functional>
 
+#include "kv/feature/repair/offline/repair_server.h"
+#include "kv/feature/repair/offline/report.h"
 #include "kv/node/parts/parts.h"
-#include "kv/recovery/repair/repair_server.h"
-#include "kv/recovery/repair/report.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -34,16 +34,16 @@ class RepairPart final : public Part {
     return true;
   }
   void Describe(cairn::v1::MemberDetails& details) const override {
-    recovery::DescribeRepairs(history_, member_.CanSelfRepair(), details);
+    repair::DescribeRepairs(history_, member_.CanSelfRepair(), details);
   }
   void AddMetrics(api::MetricFamilies& out) override {
-    recovery::AddRepairMetrics(history_, /*in_progress=*/false, out);
+    repair::AddRepairMetrics(history_, /*in_progress=*/false, out);
   }
 
  private:
   const PartContext& member_;
   const RepairHistory& history_;
-  recovery::RepairServer server_;
+  repair::RepairServer server_;
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "kv/etcd/takeover/takeover.h"
+#include "kv/feature/etcd/takeover/takeover.h"
 
 #include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"

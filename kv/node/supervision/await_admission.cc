@@ -17,21 +17,21 @@
 #include "cairn/enrollment.pb.h"
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/peer/offline_server.h"
+#include "kv/assembly/preflight/preflight.h"
 #include "kv/config/make_settings.h"
 #include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/datadir/repair_files.h"
+#include "kv/feature/recovery/backup/restored_directory.h"
+#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/cluster_version.h"
 #include "kv/node/node_options.h"
-#include "kv/node/preflight/preflight.h"
 #include "kv/node/supervision/found_from_backup.h"
 #include "kv/node/supervision/report_exchange.h"
-#include "kv/recovery/backup/restored_directory.h"
-#include "kv/recovery/repair/offline_probes.h"
 #include "kv/store/schema/schema.h"
 #include "kv/supervisor/joiner.h"
 #include "kv/telemetry/log/log.h"
@@ -58,7 +58,7 @@ std::string FormerFolderOf(const std::string& directory) {
 // Checks what a start opens besides the data directory and the ports. A member that would fail at its start
 // must not enroll, since each attempt costs the cluster a member ID.
 absl::Status CheckSettingsBeforeJoining(const Settings& settings) {
-  CAIRN_RETURN_IF_ERROR(CheckNamedFiles(settings));
+  CAIRN_RETURN_IF_ERROR(assembly::CheckNamedFiles(settings));
   if (settings.follow) CAIRN_RETURN_IF_ERROR(NodeTls().OpenEtcd(settings));
   // The caller has locked a directory that holds a log.
   if (settings.log_directory == settings.data_directory + "/log" ||
@@ -197,7 +197,7 @@ absl::StatusOr<v1::MemberProbe> WaitingMember::Probe(const v1::MemberProbe& call
 api::HttpResponse WaitingMember::RespondToHttp(const api::HttpRequest& request) {
   if (request.path != "/metrics") {
     const absl::MutexLock lock(&mu_);
-    return recovery::OfflineProbes::Health("waiting to join the cluster: " + reason_);
+    return repair::OfflineProbes::Health("waiting to join the cluster: " + reason_);
   }
   api::MetricFamilies metrics;
   metrics.Gauge("cairn_membership_waiting", kWaitingMetricHelp, 1);
@@ -296,8 +296,8 @@ absl::StatusOr<Outcome> WaitingMember::Run(const Resources& resources) {
       Annotate(server.Start<v1::MemberProbe>(PeerListenerOf(settings_.listen_peer_urls, tls_.peer()),
                                              kProbePath, std::bind_front(&WaitingMember::Probe, this)),
                "peer port"));
-  const recovery::OfflineProbes probes(ListeningApiOptionsOf(settings_, resources, tls_),
-                                       std::bind_front(&WaitingMember::RespondToHttp, this));
+  const repair::OfflineProbes probes(ListeningApiOptionsOf(settings_, resources, tls_),
+                                     std::bind_front(&WaitingMember::RespondToHttp, this));
   CAIRN_RETURN_IF_ERROR(Annotate(probes.listening(), "client port"));
   const auto began = std::chrono::steady_clock::now();
   while (true) {

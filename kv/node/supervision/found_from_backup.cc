@@ -6,10 +6,10 @@
 #include <filesystem>
 #include <string>
 
-#include "kv/etcd/format/backup_file.h"
+#include "kv/feature/etcd/format/backup_file.h"
+#include "kv/feature/recovery/archive/restore.h"
+#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/node/node_options.h"
-#include "kv/recovery/archive/restore.h"
-#include "kv/recovery/repair/offline_probes.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
@@ -66,10 +66,9 @@ absl::Status FoundFromBackup(const Settings& settings, const Resources& resource
   CAIRN_ASSERT(settings.restore && !settings.joins && settings.initial_cluster.front().name == settings.name,
                "{} may not restore", settings.name);
   CAIRN_ASSIGN_OR_RETURN(const NodeTls tls, NodeTls::Open(settings));
-  const recovery::OfflineProbes probes(
-      ListeningApiOptionsOf(settings, resources, tls), [](const auto& /*request*/) {
-        return recovery::OfflineProbes::Health("restoring the cluster's data");
-      });
+  const repair::OfflineProbes probes(
+      ListeningApiOptionsOf(settings, resources, tls),
+      [](const auto& /*request*/) { return repair::OfflineProbes::Health("restoring the cluster's data"); });
   RemoveSelfSignedFiles(settings.client_tls);
   RemoveSelfSignedFiles(settings.peer_tls);
   Settings alone = settings;

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "kv/etcd/format/export_store.h"
-#include "kv/recovery/backup/backup_source.h"
+#include "kv/feature/etcd/format/export_store.h"
+#include "kv/feature/recovery/backup/backup_source.h"
 
 namespace cairn::kv {
 

@@ -11,9 +11,9 @@
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "kv/client/response_check.h"
 #include "kv/client/server_error.h"
-#include "kv/telemetry/diagnosis/certificate_probe.h"
-#include "kv/telemetry/diagnosis/reports.h"
-#include "kv/telemetry/diagnosis/rules.h"
+#include "kv/feature/diagnosis/checks/certificate_probe.h"
+#include "kv/feature/diagnosis/checks/reports.h"
+#include "kv/feature/diagnosis/checks/rules.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

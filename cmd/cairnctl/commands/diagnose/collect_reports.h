@@ -4,7 +4,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "cmd/cairnctl/cli/command_context.h"
-#include "kv/telemetry/diagnosis/commands.h"
+#include "kv/feature/diagnosis/checks/commands.h"
 
 namespace cairn::ctl {
 

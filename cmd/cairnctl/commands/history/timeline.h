@@ -14,8 +14,8 @@
 #include "cmd/cairnctl/commands/history/key_selection.h"
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 #include "etcd/kv.pb.h"
+#include "kv/feature/recovery/archive/archive_reader.h"
 #include "kv/model/stamp.h"
-#include "kv/recovery/archive/archive_reader.h"
 #include "kv/store/stamps/clock_majority.h"
 
 namespace cairn::ctl {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "cmd/cairnctl/output/printer.h"
-#include "kv/telemetry/diagnosis/commands.h"
+#include "kv/feature/diagnosis/checks/commands.h"
 
 namespace cairn::ctl {
 

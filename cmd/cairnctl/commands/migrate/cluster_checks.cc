@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "cmd/cairnctl/commands/migrate/readiness.h"
-#include "kv/etcd/compare/choice.h"
-#include "kv/etcd/compare/rows.h"
-#include "kv/recovery/objects/s3/http_client.h"
+#include "kv/feature/etcd/compare/choice.h"
+#include "kv/feature/etcd/compare/rows.h"
+#include "kv/feature/recovery/objects/s3/http_client.h"
 #include "raft/base/join_text.h"
 #include "raft/json/json.h"
 

@@ -4,7 +4,7 @@
 #include "cmd/cairnctl/cli/destination.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/migrate/readiness.h"
-#include "kv/etcd/compare/rows.h"
+#include "kv/feature/etcd/compare/rows.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cmd/cairnctl/commands/migrate/readiness.h"
-#include "kv/recovery/objects/s3/http_client.h"
+#include "kv/feature/recovery/objects/s3/http_client.h"
 #include "kv/tls/probe.h"
 #include "raft/transport/exchange.h"
 #include "raft/transport/peer_url.h"

@@ -8,7 +8,7 @@
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/client/server_error.h"
-#include "kv/etcd/compare/rows.h"
+#include "kv/feature/etcd/compare/rows.h"
 #include "kv/model/text.h"
 #include "raft/json/json.h"
 

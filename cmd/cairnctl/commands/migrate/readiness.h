@@ -11,8 +11,8 @@
 
 #include "cmd/cairnctl/cli/global_options.h"
 #include "kv/config/settings.h"
-#include "kv/etcd/compare/comparison.h"
-#include "kv/telemetry/diagnosis/finding.h"
+#include "kv/feature/diagnosis/checks/finding.h"
+#include "kv/feature/etcd/compare/comparison.h"
 #include "kv/tls/policy.h"
 
 namespace cairn::ctl {

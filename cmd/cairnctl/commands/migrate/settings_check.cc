@@ -8,13 +8,13 @@
 
 #include "cmd/cairnctl/commands/migrate/readiness.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/assembly/preflight/preflight.h"
 #include "kv/config/environment.h"
 #include "kv/config/make_settings.h"
 #include "kv/config/pod_manifest.h"
 #include "kv/config/program_name.h"
 #include "kv/config/settings.h"
 #include "kv/membership/join_credentials.h"
-#include "kv/node/preflight/preflight.h"
 #include "raft/base/files.h"
 
 namespace cairn::ctl {
@@ -113,7 +113,7 @@ void CheckEtcdHost(const absl::StatusOr<kv::Settings>& settings, Readiness& repo
         report);
   }
   CheckSwapSpace(settings->etcd_directory, report);
-  absl::Status status = kv::node::CheckBeforeSwap(*settings, kv::node::Ports::kHeldByEtcd);
+  absl::Status status = kv::assembly::CheckBeforeSwap(*settings, kv::assembly::Ports::kHeldByEtcd);
   if (settings->self_managed) status.Update(kv::JoinCredentials(*settings).CheckUsable(report.auth_enabled));
   AddStartFailure(status, report);
 }

@@ -11,9 +11,9 @@
 #include "cmd/cairnctl/commands/snapshot/archive_flags.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/feature/recovery/archive/catalog.h"
+#include "kv/feature/recovery/archive/verify.h"
 #include "kv/model/stamp.h"
-#include "kv/recovery/archive/catalog.h"
-#include "kv/recovery/archive/verify.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/flags.h"
-#include "kv/recovery/objects/open_store.h"
+#include "kv/feature/recovery/objects/open_store.h"
 
 namespace cairn::ctl {
 

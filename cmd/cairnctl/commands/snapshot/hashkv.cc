@@ -7,7 +7,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/output/rows.h"
-#include "kv/etcd/format/etcd_source.h"
+#include "kv/feature/etcd/format/etcd_source.h"
 #include "kv/store/crc32c.h"
 #include "raft/base/status.h"
 

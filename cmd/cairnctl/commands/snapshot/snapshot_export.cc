@@ -7,7 +7,7 @@
 #include "cmd/cairnctl/cli/signals.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/etcd/format/export_backup.h"
+#include "kv/feature/etcd/format/export_backup.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

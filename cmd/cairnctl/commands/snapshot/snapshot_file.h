@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "kv/etcd/format/backup_file.h"
-#include "kv/recovery/backup/backup_format.h"
+#include "kv/feature/etcd/format/backup_file.h"
+#include "kv/feature/recovery/backup/backup_format.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::ctl {

@@ -8,9 +8,9 @@
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "kv/config/flags.h"
 #include "kv/config/make_settings.h"
-#include "kv/etcd/format/backup_file.h"
-#include "kv/recovery/archive/restore.h"
-#include "kv/recovery/backup/restored_directory.h"
+#include "kv/feature/etcd/format/backup_file.h"
+#include "kv/feature/recovery/archive/restore.h"
+#include "kv/feature/recovery/backup/restored_directory.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

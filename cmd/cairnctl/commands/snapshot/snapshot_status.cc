@@ -4,7 +4,7 @@
 #include "cmd/cairnctl/cli/progress.h"
 #include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/recovery/backup/backup_reader.h"
+#include "kv/feature/recovery/backup/backup_reader.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

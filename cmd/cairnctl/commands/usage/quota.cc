@@ -14,9 +14,9 @@
 #include "cmd/cairnctl/output/rows.h"
 #include "cmd/cairnctl/output/space_report.h"
 #include "kv/config/flag_syntax.h"
+#include "kv/feature/diagnosis/checks/checks.h"
 #include "kv/model/prefix_quota.h"
 #include "kv/model/text.h"
-#include "kv/telemetry/diagnosis/checks.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
 

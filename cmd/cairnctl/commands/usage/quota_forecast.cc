@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "cmd/cairnctl/commands/usage/usage_calls.h"
-#include "kv/telemetry/diagnosis/reports.h"
+#include "kv/feature/diagnosis/checks/reports.h"
 
 namespace cairn::ctl {
 namespace {

@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
-#include "kv/recovery/backup/backup_format.h"
-#include "kv/recovery/backup/backup_reader.h"
+#include "kv/feature/recovery/backup/backup_format.h"
+#include "kv/feature/recovery/backup/backup_reader.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/api_test_base.h"
 #include "tests/kv/api/raw_client.h"
 #include "tests/kv/api/snapshot_of.h"
-#include "tests/kv/recovery/backup/backup_in_memory.h"
+#include "tests/kv/feature/recovery/backup/backup_in_memory.h"
 
 namespace cairn::kv::api {
 namespace {
