@@ -40,7 +40,7 @@ add_subdirectory(cmd)
 cairn_cold(-O1 cairnctl cairnctl_parts cairnd cairnd_parts cairn_node cairn_preflight cairn_maintenance cairn_profile
   cairn_compare cairn_proto_etcd_stubs cairn_proto_members cairn_jepsen_launcher cairn_jepsen_nemesis cairn_jepsen_run
   cairn_jepsen_cluster cairn_jepsen_report cairn_jepsen_workload cairn_html_page cairn_torture_parts cairn_archive
-  cairn_backup cairn_takeover cairn_tls cairn_tls_dial cairn_tls_verify)
+  cairn_assembly cairn_backup cairn_features cairn_repair cairn_takeover cairn_tls cairn_tls_dial cairn_tls_verify)
 cairn_cold(-Og cairn_config cairn_diagnosis cairn_proto_admin cairn_proto_ctl cairn_proto_supervisor cairn_proto_test_stubs)
 if(CAIRN_TESTS)
   add_subdirectory(tests)

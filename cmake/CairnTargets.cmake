@@ -100,11 +100,14 @@ function(cairn_cold level)
   endif()
 endfunction()
 
-# cairn_layers(FOLDER...): adds the target that checks the order of kv's folders.
+# cairn_layers(FOLDER... FEATURE_USES USER:USED...): adds the target that checks the order of kv's folders.
 function(cairn_layers)
-  list(JOIN ARGN "," layers)
+  cmake_parse_arguments(ARG "" "" "FEATURE_USES" ${ARGN})
+  list(JOIN ARG_UNPARSED_ARGUMENTS "," layers)
+  list(JOIN ARG_FEATURE_USES "," uses)
   add_custom_target(cairn_check_layers ALL
-    COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DLAYERS=${layers} -P ${PROJECT_SOURCE_DIR}/cmake/CheckLayers.cmake
+    COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DLAYERS=${layers} -DUSES=${uses}
+            -P ${PROJECT_SOURCE_DIR}/cmake/CheckLayers.cmake
     VERBATIM)
 endfunction()
 

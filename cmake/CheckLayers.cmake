@@ -1,6 +1,8 @@
 # Fails if a source below ROOT/kv is in no layer, or includes a later one. LAYERS: folders of kv, with commas between them.
+# A feature must not include another one either, unless USES lists the pair as USER:USED.
 cmake_minimum_required(VERSION 4.4)
 string(REPLACE "," ";" LAYERS ${LAYERS})
+string(REPLACE "," ";" USES "${USES}")
 
 # Sets `rank` to the position of the nearest listed folder above `path`, or to -1.
 function(rank_of path)
@@ -26,6 +28,10 @@ foreach(source IN LISTS sources)
     rank_of(${header})
     if(rank GREATER own)
       message(SEND_ERROR "kv/${source} includes kv/${header}, which is in a higher layer: see kv/README.md")
+    elseif("${source} ${header}" MATCHES "^feature/([^/]+)/.* feature/([^/]+)/")
+      if(NOT CMAKE_MATCH_1 STREQUAL CMAKE_MATCH_2 AND NOT "${CMAKE_MATCH_1}:${CMAKE_MATCH_2}" IN_LIST USES)
+        message(SEND_ERROR "kv/${source} includes kv/${header}, which is another feature: see kv/feature/README.md")
+      endif()
     endif()
   endforeach()
 endforeach()

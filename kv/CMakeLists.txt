@@ -1,18 +1,24 @@
 # The layers (README.md), lowest first. A folder includes only those before it, or the build fails.
 cairn_layers(
-  tls client model limits config telemetry/log telemetry/usage telemetry/trace feature/profile feature/diagnosis
+  tls client model limits config telemetry/log telemetry/usage telemetry/trace
   auth lease store watch apply
-  datadir space membership supervisor integrity feature/repair/protocol
+  datadir space membership supervisor integrity
   api/protocol api/port/net api/port/http api/port/http2 api/port/peer api/async api/access api/backend api/rpc api/services api/peer
   api/gateway api/admin api
-  feature/recovery/objects feature/recovery/backup feature/repair/offline feature/recovery/archive feature/etcd/format feature/etcd/compare feature/etcd/swap feature/etcd/takeover
-  assembly node)
+  node
+  feature/ui feature/profile feature/quota feature/diagnosis/checks feature/diagnosis
+  feature/repair/protocol feature/repair/offline feature/repair
+  feature/recovery/objects feature/recovery/backup feature/recovery/archive feature/recovery/parts
+  feature/etcd/format feature/etcd/compare feature/etcd/swap feature/etcd/takeover
+  assembly
+  # A feature includes no other one, apart from these pairs of a user and what it uses.
+  FEATURE_USES diagnosis:quota etcd:diagnosis etcd:recovery etcd:repair)
 
 find_library(CAIRN_CRYPT crypt REQUIRED)
 
 # A library is defined in the lowest folder that has all its sources. Libraries are few, because each compiles the same
 # templates again (docs/internals/architecture.md).
-foreach(folder tls client config telemetry api feature node)
+foreach(folder tls client config telemetry api node feature assembly)
   add_subdirectory(${folder})
 endforeach()
 
@@ -77,43 +83,7 @@ cairn_library(cairn_maintenance
           supervisor/leadership.cc supervisor/peer_survey.cc supervisor/peer_view.cc supervisor/reports.cc supervisor/run_check.cc
           supervisor/strangers.cc supervisor/supervisor.cc
           integrity/quarantine.cc integrity/scrub.cc integrity/state_comparison.cc
-          feature/repair/protocol/repair_procedure.cc feature/repair/protocol/service.cc feature/repair/protocol/source_search.cc
   DEPS cairn_apply cairn_checked_channel cairn_config cairn_kv_model cairn_log cairn_proto_admin cairn_proto_etcd
        cairn_proto_server cairn_replica cairn_store cairn_telemetry cairn_transport absl::any_invocable absl::synchronization
        absl::time OpenSSL::Crypto
   PCH grpc)
-
-# Backups and etcd's files. It links no server, and no libcurl.
-pkg_check_modules(sodium REQUIRED IMPORTED_TARGET GLOBAL libsodium)
-cairn_library(cairn_backup
-  SOURCES feature/recovery/objects/encrypted_store.cc feature/recovery/objects/staged_file.cc feature/recovery/objects/timed_calls.cc
-          feature/recovery/backup/backup_input.cc
-          feature/recovery/backup/backup_directory.cc feature/recovery/backup/backup_format.cc feature/recovery/backup/backup_reader.cc
-          feature/recovery/backup/backup_schedule.cc feature/recovery/backup/backup_source.cc feature/recovery/backup/restored_directory.cc
-          feature/etcd/format/bolt.cc feature/etcd/format/etcd_auth.cc feature/etcd/format/etcd_schema.cc feature/etcd/format/etcd_snapshot.cc
-          feature/etcd/format/etcd_source.cc feature/etcd/format/etcd_wal.cc feature/etcd/format/export_backup.cc feature/etcd/format/export_store.cc
-          feature/etcd/format/import_store.cc feature/etcd/format/backup_file.cc
-          feature/etcd/swap/agreement.cc feature/etcd/swap/compared_data.cc feature/etcd/swap/comparison.cc feature/etcd/swap/etcd_log.cc feature/etcd/swap/etcd_members.cc
-          feature/etcd/swap/etcd_release.cc feature/etcd/swap/layout.cc feature/etcd/swap/replay.cc
-  DEPS cairn_apply cairn_config cairn_json cairn_maintenance cairn_proto_admin cairn_proto_server cairn_store cairn_telemetry
-       absl::strings absl::synchronization absl::time OpenSSL::Crypto PkgConfig::sodium
-  PCH grpc)
-
-# The member, with the repair and the swap, which serve its ports while it is not running.
-cairn_library(cairn_node
-  SOURCES feature/repair/offline/offline_probes.cc feature/repair/offline/offline_repair.cc feature/repair/offline/peer_client.cc
-          feature/repair/offline/repair_server.cc feature/repair/offline/report.cc
-          feature/etcd/swap/conversion.cc feature/etcd/swap/converted_store.cc feature/etcd/swap/inspect.cc feature/etcd/swap/participant.cc feature/etcd/swap/peers.cc
-          node/etcd_log_lines.cc node/node.cc node/node_auth.cc node/node_conversion.cc node/node_options.cc node/node_storage.cc
-          node/node_tls.cc
-          node/parts/archive.cc node/parts/backups.cc node/parts/clock_comparison.cc
-          node/parts/jobs.cc node/parts/part.cc node/parts/peer_admission.cc
-          node/parts/prefix_quotas.cc node/parts/repair.cc node/parts/root_password.cc node/parts/space_jobs.cc
-          node/parts/takeover.cc node/parts/tracing.cc
-          node/resources/memory_budgets.cc
-          node/supervision/await_admission.cc node/supervision/enrollment_service.cc node/supervision/found_from_backup.cc
-          node/supervision/progress_sampler.cc node/supervision/report_exchange.cc node/supervision/supervision.cc
-  DEPS cairn_api cairn_apply cairn_archive cairn_backup cairn_maintenance cairn_preflight cairn_profile cairn_proto_admin
-       cairn_takeover cairn_tls_dial cairn_version
-  PCH grpc)
-add_dependencies(cairn_node cairn_check_layers)

@@ -14,6 +14,9 @@
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/lost_storage.h"
 #include "cmd/cairnd/test_clock.h"
+#include "kv/assembly/await_admission.h"
+#include "kv/assembly/features.h"
+#include "kv/assembly/node_conversion.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
@@ -21,8 +24,6 @@
 #include "kv/membership/force_new_cluster.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/node/node.h"
-#include "kv/node/node_conversion.h"
-#include "kv/node/supervision/await_admission.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -91,8 +92,8 @@ class MemberRunner {
     CAIRN_RETURN_IF_ERROR(FormerMember::Resume(settings_.data_directory));
     IgnoreRepeatedForce(settings_);
     std::optional<StartTimeoutExtension> extension;
-    return ConvertEtcdDirectory(settings_, resources_,
-                                [&extension] { extension.emplace("Converting etcd's data directory"); });
+    return assembly::ConvertEtcdDirectory(
+        settings_, resources_, [&extension] { extension.emplace("Converting etcd's data directory"); });
   }
 
   // Starts the member and runs it until it stops. Returns the exit code, or nullopt to restart it.
@@ -106,14 +107,14 @@ class MemberRunner {
   [[nodiscard]] bool has_had_data() const { return cluster_ != 0; }
   [[noreturn]] void AbandonStorage();
   absl::StatusOr<std::optional<AdmittedMember>> Admit();
-  std::optional<int> RejoinOrFail(const RejoinCause& cause);
+  std::optional<int> RejoinOrFail(const assembly::RejoinCause& cause);
   std::optional<int> LookAgain(const absl::Status& change);
   absl::Status Serve(Node& node);
   void UpdateMemberFolder();
   void OnFatal(const absl::Status& status);
   absl::Status TakeFatal();
   int Shutdown(Node& node, const absl::Status& reason);
-  std::optional<int> Repair(const repair::Damage& damage, repair::IfRepairFails if_fails);
+  std::optional<int> Repair(const Damage& damage, repair::IfRepairFails if_fails);
 
   Settings settings_;
   const std::string given_log_directory_ = settings_.log_directory;
@@ -125,7 +126,8 @@ class MemberRunner {
   const std::shared_ptr<const raft::NodeClock> clock_ = ClockFromEnvironment();
   RepairHistory repairs_ = ReadRepairHistory(settings_.data_directory);
   std::optional<std::uint64_t> repairs_at_last_failure_;
-  RejoinCause rejoin_cause_;
+  std::optional<Damage> repairable_;
+  assembly::RejoinCause rejoin_cause_;
   bool awaits_first_run_ = false;           // It has joined, and not started since.
   std::atomic<std::uint64_t> cluster_ = 0;  // Of the last data that this process has had.
   std::atomic<bool> is_stopping_ = false;
@@ -160,7 +162,7 @@ absl::StatusOr<std::optional<AdmittedMember>> MemberRunner::Admit() {
   const files::ScopedNeed need(files::Need::kVital);
   const StartTimeoutExtension extension("Waiting to join the cluster");
   CAIRN_ASSIGN_OR_RETURN(std::optional<AdmittedMember> admission,
-                         AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, {})));
+                         assembly::AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, {})));
   if (admission) {
     cluster_ = admission->bootstrap.cluster.value();
     settings_.force_new_cluster = false;
@@ -172,8 +174,8 @@ absl::StatusOr<std::optional<AdmittedMember>> MemberRunner::Admit() {
 }
 
 // If even a new directory does not start, further IDs would not help.
-std::optional<int> MemberRunner::RejoinOrFail(const RejoinCause& cause) {
-  if (!CanRejoinAfter(cause.status, settings_) || settings_.force_new_cluster || awaits_first_run_)
+std::optional<int> MemberRunner::RejoinOrFail(const assembly::RejoinCause& cause) {
+  if (!assembly::CanRejoinAfter(cause.status, settings_) || settings_.force_new_cluster || awaits_first_run_)
     return FailToStart(cause.status);
   rejoin_cause_ = cause;
   return std::nullopt;
@@ -202,24 +204,24 @@ std::optional<int> MemberRunner::RunOnce() {
   const absl::StatusOr<std::optional<AdmittedMember>> admission = Admit();
   if (IsStorageReplaced(admission.status())) return LookAgain(admission.status());
   if (!admission.ok()) return FailToStart(admission.status());
+  repairable_.reset();
   absl::StatusOr<std::unique_ptr<Node>> node =
-      Node::Start(settings_, resources_, clock_, repairs_, *admission,
+      Node::Start(settings_, resources_, clock_, assembly::MakeFeatures(repairs_, repairable_), *admission,
                   [this](const absl::Status& status) { OnFatal(status); });
   if (!node.ok()) {
-    const std::optional<repair::Damage> damage = repair::DamageOf(node.status());
+    const std::optional<Damage> damage = DamageOf(node.status());
     if (!damage) return RejoinOrFail({.status = node.status()});
     if (settings_.self_repair && !settings_.force_new_cluster)
       return Repair(*damage, repair::IfRepairFails::kRetry);
-    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, repair::kDamageAdvice)));
+    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, kDamageAdvice)));
   }
   settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
   awaits_first_run_ = false;
   RecordCluster();
   const absl::Status ended = Serve(**node);
   if (ended.ok()) UpdateMemberFolder();
-  const std::optional<repair::Damage> damage =
-      ended.ok() ? (*node)->RepairableDamage() : repair::DamageOf(ended);
-  const bool rejoins = !damage && CanRejoinAfter(ended, settings_);
+  const std::optional<Damage> damage = ended.ok() ? repairable_ : DamageOf(ended);
+  const bool rejoins = !damage && assembly::CanRejoinAfter(ended, settings_);
   if (!rejoins && (!damage || !settings_.self_repair)) return Shutdown(**node, ended);
 
   (*node)
@@ -243,7 +245,7 @@ absl::Status MemberRunner::Serve(Node& node) {
   const std::chrono::milliseconds step_time = std::min(kStep, settings_.election_timeout / 4);
   bool ready = false;
   // The first step comes at once: it publishes the name and URLs that the first clients look for.
-  for (std::chrono::milliseconds wait{0}; !stop_.Wait(wait) && !node.RepairableDamage(); wait = step_time) {
+  for (std::chrono::milliseconds wait{0}; !stop_.Wait(wait) && !repairable_; wait = step_time) {
     TrimHeap(resources_.memory_bytes);
     // After a crash, a start script would take the directory for empty.
     if (settings_.as_etcd && member_folder_.WasDeletedAfterSwap() &&
@@ -251,7 +253,7 @@ absl::Status MemberRunner::Serve(Node& node) {
       UpdateMemberFolder();
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
-      if (CanRejoinAfter(step, settings_)) return step;
+      if (assembly::CanRejoinAfter(step, settings_)) return step;
       LogError(
           IsRemovalError(step) ? "this member was removed from the cluster" : "this member cannot continue",
           {{"reason", std::string(MessageOf(step))}});
@@ -263,7 +265,7 @@ absl::Status MemberRunner::Serve(Node& node) {
       NotifySystemd("READY=1");
     }
   }
-  return repair::MarkDamage(TakeFatal(), /*in_store=*/true);
+  return MarkDamage(TakeFatal(), /*in_store=*/true);
 }
 
 // Not fatal: a member must also start on a full disk.
@@ -312,13 +314,13 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
                                                                                                : kExitFailed;
 }
 
-std::optional<int> MemberRunner::Repair(const repair::Damage& damage, repair::IfRepairFails if_fails) {
+std::optional<int> MemberRunner::Repair(const Damage& damage, repair::IfRepairFails if_fails) {
   const files::ScopedNeed need(files::Need::kVital);
   PinnedPaths locks;
   for (const std::string& directory : {settings_.data_directory, settings_.log_directory})
     locks.Add(directory + "/LOCK");
   const StorageGuard guard(std::move(locks), [this](const absl::Status& replaced) { OnFatal(replaced); });
-  const absl::Status status = RepairMember(settings_, resources_, damage, if_fails, repairs_);
+  const absl::Status status = assembly::RepairMember(settings_, resources_, damage, if_fails, repairs_);
   return status.ok() ? std::nullopt : RejoinOrFail({.status = status});
 }
 

@@ -35,42 +35,26 @@ if(has_glitch_limit)
   target_compile_definitions(cairn_api_http2 PRIVATE CAIRN_NGHTTP2_LIMITS_GLITCHES)
 endif()
 
-set(page_files common/base.css common/dom.js common/chart.js
-    page.html page.css api.js view.js bytes.js address.js permissions.js charts.js overview.js recovery.js slow.js usage.js
-    protobuf.js quoting.js kubernetes.js level.js value.js
-    key_history.js live_changes.js key_details.js keys.js leases.js locks.js page.js)
-list(TRANSFORM page_files PREPEND ${PROJECT_SOURCE_DIR}/kv/feature/ui/page/)
-list(JOIN page_files "," joined)
-set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)
-add_custom_command(
-  OUTPUT ${page_source}
-  COMMAND ${CMAKE_COMMAND} -DOUT=${page_source} -DFILES=${joined} -P ${PROJECT_SOURCE_DIR}/kv/feature/ui/page/embed.cmake
-  DEPENDS ${page_files}  ../feature/ui/page/embed.cmake ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake
-  VERBATIM)
-
 cairn_library(cairn_api
   SOURCES async/completion_queue.cc async/worker.cc
-          access/access_control.cc access/access_table.cc access/audit_log.cc access/audited_keys.cc access/phase_table.cc
+          access/access_control.cc access/audit_log.cc access/audited_keys.cc
           backend/backend.cc backend/client_limits.cc backend/leader_wait.cc backend/lease_renewals.cc backend/queue_index.cc
           backend/request_queue.cc backend/rpc_metrics.cc backend/start_gate.cc backend/start_timeline.cc
-          rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/poller.cc rpc/server_call.cc rpc/unary_call.cc
-          services/auth_service.cc services/cluster_service.cc services/diagnostics.cc services/dispatch.cc
-          services/health_service.cc services/history_service.cc services/internal_request.cc services/kv_service.cc
-          services/lease_service.cc services/maintenance_service.cc services/member_details.cc services/migration_service.cc
-          services/results.cc services/session_service.cc services/space_check.cc
-          services/disk_admission.cc services/hidden_history.cc
+          rpc/call_admission.cc rpc/call_telemetry.cc rpc/completion_pacer.cc rpc/peer_call.cc rpc/poller.cc rpc/server_call.cc
+          rpc/unary_call.cc
+          services/auth_service.cc services/cluster_service.cc services/disk_admission.cc services/health_service.cc
+          services/hidden_history.cc services/history_service.cc services/internal_request.cc services/kv_service.cc
+          services/lease_service.cc services/maintenance_service.cc services/member_changes_service.cc services/results.cc
+          services/session_service.cc services/write_path.cc
           services/concurrency/election_service.cc services/concurrency/key_watch.cc services/concurrency/lock_service.cc
           services/concurrency/queue_call.cc services/concurrency/queue_cleanup.cc services/concurrency/queue_key.cc
-          services/sizes/prefix_quota_precheck.cc services/sizes/prefix_quotas.cc services/sizes/prefix_sizes.cc
           services/streams/lease_keep_alive.cc services/streams/range_stream.cc services/streams/session_pipeline.cc
           services/streams/snapshot_stream.cc services/streams/watch_service.cc
-          peer/offline_server.cc peer/peer_services.cc
+          peer/offline_server.cc
           gateway/gateway.cc gateway/gateway_call.cc gateway/gateway_json.cc gateway/gateway_json_stream.cc
-          admin/http_routes.cc admin/metric_families.cc admin/metrics_text.cc admin/process_stats.cc admin/profile_routes.cc
-          admin/status_page.cc
+          admin/http_routes.cc admin/metric_families.cc admin/metrics_text.cc admin/process_stats.cc
           server.cc
-  DEPS cairn_api_http cairn_api_http2 cairn_apply cairn_diagnosis cairn_maintenance cairn_proto_admin cairn_proto_server
+  DEPS cairn_api_http cairn_api_http2 cairn_apply cairn_maintenance cairn_proto_admin cairn_proto_server
        cairn_proto_session cairn_replica cairn_store cairn_telemetry cairn_transport cairn_json
        prometheus-cpp::core
   PCH grpc)
-target_sources(cairn_api PRIVATE ${page_source})

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "kv/api/admin/http_routes.h"
-#include "kv/api/admin/profile_routes.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/backend/start_timeline.h"
 #include "kv/api/gateway/gateway.h"
@@ -14,8 +13,7 @@
 #include "kv/api/port/net/acceptor.h"
 #include "kv/api/port/net/socket.h"
 #include "kv/api/rpc/poller.h"
-#include "kv/api/services/diagnostics.h"
-#include "kv/api/services/dispatch.h"
+#include "kv/api/rpc/unary_call.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -38,10 +36,15 @@ using std::chrono::steady_clock;
 // How long clients get to read their last responses at shutdown; ample even on a busy machine.
 constexpr std::chrono::milliseconds kFinalResponsesTimeout{1000};
 
+api::CallStream::Handler& BeginCall(Poller& poller, api::CallStream& stream, api::CallContext&& context) {
+  return api::ServerCall::Begin(poller, stream, std::move(context), [](api::ServerCall& call) {
+    return call.method().stream ? call.method().stream(call) : api::UnaryCall::MakeDriver(call);
+  });
+}
+
 class OnePortServer final : public ApiServer {
  public:
-  OnePortServer(ApiOptions options, ApiDependencies dependencies)
-      : backend_(std::move(options), std::move(dependencies)) {}
+  explicit OnePortServer(Backend& backend) : backend_(backend) {}
 
   ~OnePortServer() override {
     Drain(std::chrono::steady_clock::now());
@@ -52,7 +55,6 @@ class OnePortServer final : public ApiServer {
   }
 
   absl::Status Start() {
-    backend_.diagnostics = &diagnostics_;
     Acceptor::Options clients = AcceptorOptions(backend_.options.listen);
     for (ListenAddress& address : clients.listen) address.prefers_http2 = address.serves_grpc;
     clients.tls_threads = backend_.options.tls_threads;
@@ -67,7 +69,8 @@ class OnePortServer final : public ApiServer {
     http_ = std::make_unique<HttpServer>(
         HttpOptions(), [this](const HttpRequest& request, HttpBody body, HttpServer::Exchange exchange) {
           if (gateway_ && IsForGateway(request)) return gateway_->Handle(request, std::move(body), exchange);
-          if (profiles_.Serves(request.path)) return profiles_.Handle(request, exchange);
+          if (std::ranges::any_of(backend_.pages, [&](const auto& page) { return page(request, exchange); }))
+            return;
           routes_.Handle(request, [exchange = std::move(exchange)](HttpResponse response) {
             exchange.Respond(std::move(response));
           });
@@ -85,8 +88,6 @@ class OnePortServer final : public ApiServer {
   [[nodiscard]] std::vector<std::uint16_t> probe_ports() const override {
     return probes_ ? probes_->ports() : std::vector<std::uint16_t>();
   }
-
-  [[nodiscard]] api::Diagnostics& diagnostics() override { return diagnostics_; }
 
   void Drain(std::chrono::steady_clock::time_point deadline) override {
     if (backend_.draining.exchange(true)) return;
@@ -112,7 +113,7 @@ class OnePortServer final : public ApiServer {
   void Shutdown() override {
     CAIRN_ASSERT(backend_.stopping.load(), "Drain() comes first");
     if (std::exchange(shut_down_, true)) return;
-    diagnostics_.Stop();
+
     const auto deadline = steady_clock::now() + kFinalResponsesTimeout;
     backend_.live_calls.AwaitZero(deadline);
     // The gateway stops first, so that its last responses reach clients before the connections are closed.
@@ -129,6 +130,7 @@ class OnePortServer final : public ApiServer {
     const ApiOptions& options = backend_.options;
     port_.reset(
         new api::Http2Port{.http = &*http_,
+                           .methods = &backend_.methods,
                            .files = backend_.response_memory.files(),
                            .rejections = backend_.limits.http2_bytes,
                            .loops = options.pollers,
@@ -141,7 +143,7 @@ class OnePortServer final : public ApiServer {
                            .settings_timeout = options.half_open_deadline,
                            .holds_handshakes = std::bind_front(&OnePortServer::HoldsHandshakes, this)});
     const auto start = [this](const char* name) -> Poller& {
-      Poller::Options poller{.name = name, .begin_call = &api::DispatchCall};
+      Poller::Options poller{.name = name, .begin_call = &BeginCall};
       if (pollers_.empty()) poller.on_tick = std::bind_front(&OnePortServer::Tick, this);
       return *pollers_.emplace_back(std::make_unique<Poller>(backend_, *port_, std::move(poller)));
     };
@@ -239,10 +241,14 @@ class OnePortServer final : public ApiServer {
       std::this_thread::sleep_for(std::chrono::milliseconds(2));
   }
 
-  static bool IsUrgent(std::string_view path) {
-    const std::optional<api::MethodIndex> method = api::FindGatewayMethod(path);
-    return method ? api::Methods()[*method].urgent
-                  : path == "/health" || path == "/readyz" || path == "/livez";
+  [[nodiscard]] bool IsUrgent(std::string_view path) const {
+    const api::Method* const method = api::FindGatewayMethod(backend_.methods, path);
+    return method != nullptr ? method->urgent : path == "/health" || path == "/readyz" || path == "/livez";
+  }
+
+  [[nodiscard]] bool StreamsBody(const HttpRequest& request) const {
+    const api::Method* const method = api::FindGatewayMethod(backend_.methods, request.path);
+    return method != nullptr && method->type == api::RpcType::kBidiStream;
   }
 
   static bool IsForGateway(const HttpRequest& request) {
@@ -265,8 +271,8 @@ class OnePortServer final : public ApiServer {
         std::min(options.max_http_connections,
                  std::max<std::size_t>(384, static_cast<std::size_t>(backend_.limits.max_descriptor()) / 6));
     if (options.gateway) http.keeps_body = &IsForGateway;
-    http.streams_body = &Gateway::StreamsBody;
-    http.is_urgent = &IsUrgent;
+    http.streams_body = std::bind_front(&OnePortServer::StreamsBody, this);
+    http.is_urgent = std::bind_front(&OnePortServer::IsUrgent, this);
     http.max_body_bytes = options.json_limit();
     http.max_buffered_bytes = options.http_buffer_bytes;
     http.max_all_bodies_bytes = std::max(options.http_buffer_bytes, 4 * http.max_body_bytes);
@@ -275,13 +281,13 @@ class OnePortServer final : public ApiServer {
     return http;
   }
 
-  Backend backend_;
+  Backend& backend_;
   StartTimeline start_timeline_{backend_.started, backend_.options.min_stream_grace};  // For Tick().
   std::atomic<StartTimeline::Mode> start_mode_{StartTimeline::Mode::kUndecided};
   std::atomic<bool> serves_{false};
-  api::Diagnostics diagnostics_{backend_};
+
   HttpRoutes routes_{backend_, api::HttpPort::kClient};
-  api::ProfileRoutes profiles_{backend_};
+
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<Gateway> gateway_;
   std::unique_ptr<HttpServer> http_;
@@ -294,9 +300,8 @@ class OnePortServer final : public ApiServer {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ApiServer>> ApiServer::Start(ApiOptions options,
-                                                            ApiDependencies dependencies) {
-  auto server = std::make_unique<OnePortServer>(std::move(options), std::move(dependencies));
+absl::StatusOr<std::unique_ptr<ApiServer>> ApiServer::Start(Backend& backend) {
+  auto server = std::make_unique<OnePortServer>(backend);
   CAIRN_RETURN_IF_ERROR(server->Start());
   return server;
 }

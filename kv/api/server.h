@@ -7,13 +7,10 @@
 #include <memory>
 #include <vector>
 
-#include "kv/api/backend/dependencies.h"
-#include "kv/api/backend/options.h"
-
 namespace cairn::kv {
 
 namespace api {
-class Diagnostics;
+struct Backend;
 }
 
 // The client port: etcd's gRPC services and a few HTTP paths (docs/from-etcd/compatibility.md).
@@ -22,11 +19,11 @@ class Diagnostics;
 // HTTP/2. A request that waits for Raft blocks no thread. Also calls Hub::Tick() every 100 ms.
 //
 // Shutdown order: Drain(), stop the Group (which completes all outstanding requests), Shutdown() (which sends
-// those responses), destroy the ApiServer, destroy its dependencies.
+// those responses), destroy the ApiServer, then the Backend, then its dependencies.
 class ApiServer {
  public:
   // Binds and serves. Unavailable with the address and the reason if an address cannot be bound.
-  static absl::StatusOr<std::unique_ptr<ApiServer>> Start(ApiOptions options, ApiDependencies dependencies);
+  static absl::StatusOr<std::unique_ptr<ApiServer>> Start(api::Backend& backend);
 
   // Drains without waiting and shuts down, if not done yet. Waits until the Group has completed every
   // request.
@@ -37,8 +34,6 @@ class ApiServer {
 
   // The same for ApiOptions::listen_probes.
   [[nodiscard]] virtual std::vector<std::uint16_t> probe_ports() const = 0;
-
-  [[nodiscard]] virtual api::Diagnostics& diagnostics() = 0;
 
   // Stops accepting connections, ends endless streams with "server stopped" and sends GOAWAY; /health and
   // /readyz return 503. Returns when no request is pending and the transfers have finished, or at `deadline`.

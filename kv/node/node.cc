@@ -10,20 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/peer/peer_services.h"
 #include "kv/api/port/net/batch_scheduling.h"
 #include "kv/api/port/peer/peer_port_server.h"
-#include "kv/api/protocol/peer_messages.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/api/server.h"
-#include "kv/api/services/diagnostics.h"
+#include "kv/api/services/services.h"
 #include "kv/apply/database.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/identity.h"
 #include "kv/datadir/storage_guard.h"
-#include "kv/feature/etcd/format/export_store.h"
-#include "kv/feature/profile/profiler.h"
-#include "kv/feature/recovery/backup/backup_source.h"
-#include "kv/feature/repair/offline/peer_client.h"
 #include "kv/lease/lessor.h"
 #include "kv/membership/empty_founder.h"
 #include "kv/membership/force_new_cluster.h"
@@ -38,7 +33,6 @@
 #include "kv/node/node_options.h"
 #include "kv/node/node_storage.h"
 #include "kv/node/node_tls.h"
-#include "kv/node/parts/archive.h"
 #include "kv/node/parts/parts.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/event_logger.h"
@@ -73,23 +67,16 @@ std::shared_ptr<const Alarms> AlarmsOfCurrentMembers(KvDatabase& database) {
   return current;
 }
 
-absl::StatusOr<std::unique_ptr<BackupStream>> OpenSnapshot(KvDatabase& database, SnapshotFormat format,
-                                                           const BackupOrigin& origin) {
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, database.MakeImage());
-  if (format == SnapshotFormat::kEtcd) return etcd::OpenExportStream(std::move(image));
-  return recovery::BackupSource::Open(std::move(image), origin);
-}
-
 class RunningNode final : public Node {
  public:
   RunningNode(const Settings& settings, const Resources& resources,
-              std::shared_ptr<const raft::NodeClock> clock, const RepairHistory& repairs,
+              std::shared_ptr<const raft::NodeClock> clock, std::unique_ptr<Features> features,
               FatalCallback on_fatal)
       : settings_(settings),
         resources_(resources),
         clock_(std::move(clock)),
-        repairs_(repairs),
-        on_fatal_(std::move(on_fatal)) {}
+        on_fatal_(std::move(on_fatal)),
+        features_(std::move(features)) {}
 
   ~RunningNode() override {
     if (!stopped_) Stop(milliseconds(0)).IgnoreError();
@@ -100,10 +87,6 @@ class RunningNode final : public Node {
   absl::Status Stop(milliseconds timeout) override;
   [[nodiscard]] bool IsReady() const override {
     return replica_->status().leader && std::ranges::all_of(parts_, &Part::IsReady);
-  }
-  [[nodiscard]] std::optional<repair::Damage> RepairableDamage() const override {
-    if (!majority_monitor_ || !majority_monitor_->can_repair()) return std::nullopt;
-    return repair::DamageOfFinding(storage_.corruption_state().finding(), storage_.directory().log_path());
   }
 
  private:
@@ -118,14 +101,16 @@ class RunningNode final : public Node {
 
   void TransferLeadership(steady_clock::time_point deadline);
 
-  [[nodiscard]] ApiDependencies MakeApiDependencies(raft::Group& group);
+  [[nodiscard]] ApiDependencies MakeApiDependencies();
+  void MakeBackend();
+  void Describe(cairn::v1::MemberDetails& details) const;
   [[nodiscard]] MemberIdentity MakeHeaderIdentity();
   void MakeTransport();
 
   const Settings settings_;
   const Resources resources_;
   const std::shared_ptr<const raft::NodeClock> clock_;
-  const RepairHistory& repairs_;
+
   const FatalCallback on_fatal_;
 
   // In construction order; each component uses only those above it.
@@ -133,7 +118,7 @@ class RunningNode final : public Node {
   JobTracker jobs_;
   NodeTls tls_;
   NodeAuth auth_;
-  NodeArchive archive_;
+  const std::unique_ptr<Features> features_;
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
   std::optional<StorageGuard> storage_guard_;
   std::optional<MembershipMonitor> membership_;
@@ -147,11 +132,11 @@ class RunningNode final : public Node {
   std::unique_ptr<Hub> hub_;
   std::optional<PartContext> context_;
   std::vector<std::unique_ptr<Part>> parts_;  // Constant while a port is open.
-  std::unique_ptr<PeerServices> peer_services_;
+  std::unique_ptr<api::Backend> backend_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<ApiServer> api_;
   std::unique_ptr<api::PeerPortServer> peer_server_;
-  std::optional<repair::MajorityMonitor> majority_monitor_;
+
   std::optional<EventLogger> event_logger_;
   bool stopped_ = false;
 };
@@ -159,14 +144,13 @@ class RunningNode final : public Node {
 // --- Start ---
 
 absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) {
-  if (settings_.pprof) profile::StartHeapSampling();
   std::optional<files::ScopedNeed> need(files::Need::kVital);
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
                                                        settings_.etcd_directory));
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   CAIRN_RETURN_IF_ERROR(auth_.Open(settings_));
-  CAIRN_RETURN_IF_ERROR(archive_.Open(settings_));
+  CAIRN_RETURN_IF_ERROR(features_->Open(settings_));
   CAIRN_RETURN_IF_ERROR(storage_.OpenDirectory(tls_.outbound(), admission));
   storage_guard_.emplace(storage_.directory().Pin(), on_fatal_);
   CAIRN_RETURN_IF_ERROR(ApplyForceFlag(storage_.directory(), settings_));
@@ -181,13 +165,14 @@ absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) 
   empty_founder_.emplace(settings_, storage_.identity(), storage_.lineage(), restored);
   MakeReplica(std::move(restored));
   CAIRN_RETURN_IF_ERROR(MakeParts());
+  MakeBackend();
   MakeTransport();
   return StartServers();
 }
 
 absl::Status RunningNode::OpenStore() {
   DatabaseOptions options = DatabaseOptionsOf(settings_, resources_);
-  options.store.observer = archive_.observer();
+  options.store.observer = features_->store_observer();
   options.on_login = auth_.login_listener();
   CAIRN_RETURN_IF_ERROR(storage_.OpenStore(std::move(options)));
   membership_.emplace(database(), storage_.directory(), storage_.seen_peers());
@@ -235,31 +220,27 @@ void RunningNode::MakeReplica(raft::RestoredState restored) {
 }
 
 absl::Status RunningNode::MakeParts() {
-  PartContext& context = context_.emplace(PartContext{.settings = settings_,
-                                                      .resources = resources_,
-                                                      .tls = tls_,
-                                                      .storage = storage_,
-                                                      .replica = *replica_,
-                                                      .jobs = jobs_,
-                                                      .run = raft::RunId{RandomNonZero()}});
+  PartContext& context =
+      context_.emplace(PartContext{.settings = settings_,
+                                   .resources = resources_,
+                                   .tls = tls_,
+                                   .storage = storage_,
+                                   .replica = *replica_,
+                                   .watchers = *hub_,
+                                   .jobs = jobs_,
+                                   .run = raft::RunId{RandomNonZero()},
+                                   .describe = std::bind_front(&RunningNode::Describe, this)});
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> supervision, MakeSupervision(context, *member_changes_));
   parts_.push_back(std::move(supervision));
   parts_.push_back(MakeClockComparison(context));
   parts_.push_back(MakeTracing(context));
   parts_.push_back(MakeJobs(context, auth_, *member_changes_));
   parts_.push_back(MakeSpaceJobs(context, clock_->Now()));
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> takeover, MakeTakeover(context, *hub_));
-  parts_.push_back(std::move(takeover));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> root_password, MakeRootPassword(context));
   parts_.push_back(std::move(root_password));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Part> peer_admission, MakePeerAdmission(context));
   parts_.push_back(std::move(peer_admission));
-  parts_.push_back(archive_.MakePart(context));
-  parts_.push_back(MakePrefixQuotaRecount(context));
-  parts_.push_back(MakePrefixQuotaReports(context));
-  parts_.push_back(MakeRepair(context, repairs_));
-  parts_.push_back(MakeBackups(context, archive_));
-  return absl::OkStatus();
+  return features_->AddParts(context, parts_);
 }
 
 MemberIdentity RunningNode::MakeHeaderIdentity() {
@@ -271,7 +252,6 @@ MemberIdentity RunningNode::MakeHeaderIdentity() {
 }
 
 void RunningNode::MakeTransport() {
-  peer_services_ = PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies(*replica_));
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
   options.lineage = &storage_.lineage();
@@ -279,15 +259,7 @@ void RunningNode::MakeTransport() {
   const std::vector<std::string>& urls = settings_.advertise_peer_urls;
   if (urls.empty() || !database().members()->HasPeerUrl(urls.front(), {}))
     options.token_checksum = settings_.token_checksum;
-  options.handle_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
-    const absl::Status served = api::CheckPhase(api::Surface::kPeerRpc, request.method, context_->phase());
-    if (!served.ok()) return request.respond(api::ToGrpcStatus(served), {});
-    if (request.method == api::kDiagnosePath) return api_->diagnostics().ServePeer(std::move(request));
-    for (const auto& part : parts_) {
-      if (part->ServePeer(request)) return;
-    }
-    services->Serve(std::move(request));
-  };
+  options.handle_unary = std::bind_front(api::ServePeerCall, std::ref(*backend_));
   raft::StateMachine& machine = database().state_machine();
   raft::TransportHooks hooks;
   hooks.open_snapshot = [this, &machine]() -> absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> {
@@ -321,9 +293,9 @@ void RunningNode::MakeTransport() {
   context_->transport = transport_.get();
 }
 
-ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
+ApiDependencies RunningNode::MakeApiDependencies() {
   KvDatabase* const store = &database();
-  ApiDependencies api{.group = group,
+  ApiDependencies api{.group = *context_->client_group,
                       .reader = store->reader(),
                       .hub = *hub_,
                       .identity = MakeHeaderIdentity(),
@@ -345,28 +317,30 @@ ApiDependencies RunningNode::MakeApiDependencies(raft::Group& group) {
         return StateDigest{.index = index, .value = *value};
       },
       .is_unconfirmed_copy = [store] { return store->is_unconfirmed_copy(); },
-      .open_snapshot = std::bind_front(OpenSnapshot, std::ref(*store)),
+
       .defragment =
-          [this] { return storage_.Defragment([this] { archive_.ReleaseHistory(absl::Seconds(3)); }); },
+          [this] { return storage_.Defragment([this] { features_->ReleaseHistory(absl::Seconds(3)); }); },
       .disk_free = [this] { return storage_.disk_monitor().free_bytes(); }};
   api.metrics = {.lease_counts = &store->lease_counts(),
                  .replica = &replica_->metrics(),
                  .transport = [this] { return transport_->stats(); },
                  .tls_sources = [this] { return std::vector{tls_.client(), tls_.peer()}; }};
-  api.follow = {.phase = [this] { return context_->phase(); }, .state = [store] { return store->follow(); }};
+  api.prefix_quotas = [store] { return store->quotas(); };
+  if (context_->client_group != replica_.get()) api.own_group = replica_.get();
+  api.client_gate = api.peer_gate = context_->gate;
   for (const auto& part : parts_) part->Extend(api);
   return api;
 }
 
-// Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
-absl::Status RunningNode::StartServers() {
+void RunningNode::Describe(cairn::v1::MemberDetails& details) const {
+  DescribeStorage(storage_, details);
+  DescribePlatform(details);
+  details.set_clients_open_peer_port(auth_.clients_pass_as_peers() && database().auth()->enabled);
+  for (const auto& part : parts_) part->Describe(details);
+}
+
+void RunningNode::MakeBackend() {
   ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
-  options.add_details = [this](auto& details) {
-    DescribeStorage(storage_, details);
-    DescribePlatform(details);
-    details.set_clients_open_peer_port(auth_.clients_pass_as_peers() && database().auth()->enabled);
-    for (const auto& part : parts_) part->Describe(details);
-  };
   options.add_metrics = [this](api::MetricFamilies& out) {
     out.Gauge("cairn_memory_limit_bytes",
               "Memory limit that caches and budgets are sized for; 0 without one.",
@@ -377,8 +351,14 @@ absl::Status RunningNode::StartServers() {
               resources_.cores);
     for (const auto& part : parts_) part->AddMetrics(out);
   };
-  absl::StatusOr<std::unique_ptr<ApiServer>> api =
-      ApiServer::Start(std::move(options), MakeApiDependencies(*context_->client_group));
+  backend_ = std::make_unique<api::Backend>(std::move(options), MakeApiDependencies());
+  api::AddCoreMethods(backend_->methods);
+  for (const auto& part : parts_) part->Register(*backend_);
+}
+
+// Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
+absl::Status RunningNode::StartServers() {
+  absl::StatusOr<std::unique_ptr<ApiServer>> api = ApiServer::Start(*backend_);
   if (!api.ok()) {
     return CannotListen(api.status(), "client port",
                         settings_.listen_metrics_urls.empty()
@@ -408,7 +388,6 @@ absl::Status RunningNode::StartServers() {
 // --- Run ---
 
 absl::Status RunningNode::Step(steady_clock::time_point now) {
-  api_->diagnostics().Step(now);
   jobs_.Enter("recording the membership");
   CAIRN_RETURN_IF_ERROR(membership_->Step(*replica_));
   CAIRN_RETURN_IF_ERROR(CheckFounding());
@@ -417,8 +396,6 @@ absl::Status RunningNode::Step(steady_clock::time_point now) {
   if (tls_.Step(now)) transport_->RedialTls();
   jobs_.Enter("logging");
   auth_.Step(database());
-  if (settings_.self_repair && storage_.corruption_state().is_corrupt() && !majority_monitor_)
-    majority_monitor_.emplace(database(), storage_.identity(), repairs_, tls_.outbound(), storage_.lineage());
   if (settings_.as_etcd)
     etcd_log_lines_.Step({.ready = IsReady(), .split_history = !storage_.lineage().splits().empty()},
                          transport, now);
@@ -453,7 +430,7 @@ void RunningNode::TransferLeadership(steady_clock::time_point deadline) {
 absl::Status RunningNode::Stop(milliseconds timeout) {
   stopped_ = true;
   storage_.StopScrub();
-  majority_monitor_.reset();
+
   const steady_clock::time_point deadline = steady_clock::now() + timeout;
   const bool graceful = timeout.count() > 0;
   files::StopWaitingAt(deadline - timeout / 2);  // The log has what such writes lack.
@@ -479,12 +456,13 @@ absl::Status RunningNode::Stop(milliseconds timeout) {
   if (transport_ != nullptr) transport_->Stop();
   peer_server_.reset();
   api_.reset();
+  backend_.reset();
   transport_.reset();
-  peer_services_.reset();
+
   if (storage_.has_database()) database().SetFeed(nullptr);
   while (!parts_.empty()) parts_.pop_back();
   absl::Status closed = storage_.has_database() ? database().Close() : absl::OkStatus();
-  archive_.ReleaseHistory(absl::ZeroDuration());
+  features_->ReleaseHistory(absl::ZeroDuration());
   hub_.reset();
   member_changes_.reset();
   replica_.reset();
@@ -498,27 +476,13 @@ absl::Status RunningNode::Stop(milliseconds timeout) {
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, const Resources& resources,
                                                   std::shared_ptr<const raft::NodeClock> clock,
-                                                  const RepairHistory& repairs,
+                                                  std::unique_ptr<Features> features,
                                                   const std::optional<AdmittedMember>& admission,
                                                   FatalCallback on_fatal) {
-  auto node =
-      std::make_unique<RunningNode>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
+  auto node = std::make_unique<RunningNode>(settings, resources, std::move(clock), std::move(features),
+                                            std::move(on_fatal));
   CAIRN_RETURN_IF_ERROR(node->Start(admission));
   return node;
-}
-
-absl::Status RepairMember(const Settings& settings, const Resources& resources, repair::Damage damage,
-                          repair::IfRepairFails if_fails, RepairHistory& history) {
-  NodeTls tls;
-  const auto open_environment = [&]() -> absl::StatusOr<repair::RepairEnvironment> {
-    CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
-    return repair::RepairEnvironment{
-        .api = ListeningApiOptionsOf(settings, resources, tls),
-        .database = DatabaseOptionsOf(settings, resources),
-        .peer_credentials = tls.outbound(),
-        .reload_tls = [&tls] { static_cast<void>(tls.Step(steady_clock::now())); }};
-  };
-  return repair::RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
 }
 
 }  // namespace cairn::kv::node

@@ -10,12 +10,12 @@
 
 #include "kv/config/settings.h"
 #include "kv/datadir/identity.h"
-#include "kv/datadir/repair_files.h"
-#include "kv/feature/repair/offline/offline_repair.h"
 #include "kv/node/resources/resources.h"
 #include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::kv::node {
+
+class Features;
 
 // A running member. Owns all components, starts them in dependency order and stops them in reverse. Not
 // thread-safe.
@@ -26,10 +26,10 @@ class Node {
   using FatalCallback = std::function<void(const absl::Status&)>;
 
   // Opens the data directory, recovers, connects to the peers and starts serving. An error is worded for the
-  // operator and leaves nothing running. `repairs` must not change while the Node exists.
+  // operator and leaves nothing running.
   static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
-                                                     const RepairHistory& repairs,
+                                                     std::unique_ptr<Features> features,
                                                      const std::optional<AdmittedMember>& admission,
                                                      FatalCallback on_fatal);
   virtual ~Node() = default;  // Calls Stop() with a zero timeout, unless already stopped.
@@ -41,16 +41,9 @@ class Node {
   // Whether start-up is over: there is a leader, and this member is published or quarantined.
   [[nodiscard]] virtual bool IsReady() const = 0;
 
-  // Set once this member is quarantined and the others can repair it. The owner then stops it.
-  [[nodiscard]] virtual std::optional<repair::Damage> RepairableDamage() const = 0;
-
   // Transfers leadership, stops accepting requests, drains those in flight for up to `timeout`, and flushes
   // the store. Returns the flush's status; a failed flush loses nothing, because the log has all entries.
   virtual absl::Status Stop(std::chrono::milliseconds timeout) = 0;
 };
-
-// Runs RepairOffline() with the ports, TLS files and store options of the member. REQUIRES: no Node exists.
-absl::Status RepairMember(const Settings& settings, const Resources& resources, repair::Damage damage,
-                          repair::IfRepairFails if_fails, RepairHistory& history);
 
 }  // namespace cairn::kv::node

@@ -9,7 +9,6 @@
 #include "cairn_version.h"
 #include "kv/apply/command_keys.h"
 #include "kv/apply/command_table.h"
-#include "kv/feature/profile/profiler.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
@@ -122,10 +121,6 @@ ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& reso
   for (const Url& url : settings.listen_client_http_urls)
     options.listen.emplace_back(address(url)).serves_grpc = false;
   for (const Url& url : settings.listen_metrics_urls) options.listen_probes.push_back(address(url));
-  for (const Url& url : settings.listen_peer_urls)
-    options.listen_peers.push_back(ListenAddressOf(url, tls.peer()));
-  options.peer_credentials = tls.outbound();
-  if (settings.pprof) options.profiler = {.cpu = &profile::CpuProfile, .heap = &profile::HeapProfile};
   return options;
 }
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kv/datadir/repair_files.h"
-#include "kv/feature/repair/offline/offline_repair.h"
+#include "kv/integrity/damage.h"
 #include "kv/integrity/scrub.h"
 #include "kv/membership/join.h"
 #include "kv/membership/lineage_file.h"
@@ -66,7 +66,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);
   const absl::StatusOr<DamageFinding> finding = ReadFinding(directory_->path());
-  if (!finding.ok()) return repair::MarkDamage(finding.status(), /*in_store=*/true);
+  if (!finding.ok()) return MarkDamage(finding.status(), /*in_store=*/true);
   if (!finding->text.empty()) corruption_state_.MarkCorrupt(finding->kind, finding->text);
   divergence_detector_ = std::make_unique<DivergenceDetector>(directory_->identity().member);
   const DirectoryOwner& identity = directory_->identity();
@@ -104,11 +104,11 @@ absl::Status NodeStorage::OpenStore(DatabaseOptions options) {
   absl::StatusOr<std::unique_ptr<KvDatabase>> database =
       present.ok() ? KvDatabase::Open(directory_->store_path(), options, bootstrap_.members) : present;
   if (absl::IsDataLoss(database.status()))
-    return repair::MarkDamage(Annotate(database.status(), "the store is damaged"), /*in_store=*/true);
+    return MarkDamage(Annotate(database.status(), "the store is damaged"), /*in_store=*/true);
   if (!database.ok()) return Annotate(database.status(), "cannot open the store");
   database_ = *std::move(database);
-  return repair::MarkDamage(CheckStoreHasMembers(*database_->members(), directory_->store_path()),
-                            /*in_store=*/true);
+  return MarkDamage(CheckStoreHasMembers(*database_->members(), directory_->store_path()),
+                    /*in_store=*/true);
 }
 
 absl::StatusOr<raft::LogContents> NodeStorage::OpenLog(std::uint64_t segment_bytes) {
@@ -127,8 +127,7 @@ absl::StatusOr<raft::LogContents> NodeStorage::OpenLog(std::uint64_t segment_byt
                     "replace')",
                     directory_->log_path(), MessageOf(opened.status()))));
   }
-  if (!opened.ok())
-    return repair::MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);
+  if (!opened.ok()) return MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);
   if (opened->contents.torn_tail) {
     LogWarning("the end of the log was torn and was cut off, as after a power loss",
                {{"place", *opened->contents.torn_tail}});
@@ -149,13 +148,13 @@ absl::StatusOr<raft::RestoredState> NodeStorage::Replay(raft::LogContents conten
   if ((!corruption_state_.is_corrupt() && !lacks_space) ||
       database_->members()->IsOnlyVoter(identity().member)) {
     const absl::Status replayed = raft::ReplayCommitted(identity().member, contents, machine, *log_);
-    CAIRN_RETURN_IF_ERROR(repair::MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
+    CAIRN_RETURN_IF_ERROR(MarkDamage(Annotate(replayed, "replaying the log"), /*in_store=*/true));
   }
   absl::StatusOr<raft::RestoredState> restored =
       raft::Reconcile(std::move(contents), machine.recovered(), *log_);
   if (!restored.ok())
-    return repair::MarkDamage(Annotate(restored.status(), "log and store are inconsistent"),
-                              /*in_store=*/false);
+    return MarkDamage(Annotate(restored.status(), "log and store are inconsistent"),
+                      /*in_store=*/false);
   lineage_ = std::make_unique<raft::LineageTracker>(identity().member, ReadLineage(*directory_), *restored);
   // A member that was rejected for its empty disk may have met peers that have since been emptied too. The
   // past that it knows of keeps it from founding a cluster until all of them are.

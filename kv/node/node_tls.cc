@@ -210,24 +210,9 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
   return node;
 }
 
-absl::Status NodeTls::OpenEtcd(const Settings& settings) {
-  const auto uses_tls = [](const std::string& url) {
-    return url.starts_with("https:") || url.starts_with("unixs:");
-  };
-  if (std::ranges::none_of(settings.follow->endpoints, uses_tls)) return absl::OkStatus();
-  // The member's TLS versions and cipher suites do not apply, since an older etcd may lack them.
-  tls::Policy policy;
-  policy.ca_file = settings.follow->ca_file;
-  policy.outbound_certificate_file = settings.follow->cert_file;
-  policy.outbound_key_file = settings.follow->key_file;
-  for (const std::string& path :
-       {policy.ca_file, policy.outbound_certificate_file, policy.outbound_key_file}) {
-    // A pipe cannot be reloaded, so the takeover reads the files once.
-    if (std::error_code error; std::filesystem::is_other(path, error)) return absl::OkStatus();
-  }
-  const auto source = OpenSource("etcd", policy, {}, settings.self_signed_days);
-  etcd_ = source.value_or(nullptr);
-  return Annotate(source.status(), "--follow-etcd");
+absl::Status NodeTls::OpenOther(const std::string& name, const tls::Policy& policy) {
+  CAIRN_ASSIGN_OR_RETURN(other_, OpenSource(name, policy, {}, /*days=*/0));
+  return absl::OkStatus();
 }
 
 raft::TlsCredentialsFor NodeTls::outbound() const {
@@ -240,12 +225,12 @@ bool NodeTls::Step(std::chrono::steady_clock::time_point now) {
     warn_at_ = now + kExpiryWarningInterval;
     WarnOfExpiry(client_.get());
     WarnOfExpiry(peer_.get());
-    WarnOfExpiry(etcd_.get());
+    WarnOfExpiry(other_.get());
   }
   if (now < reload_at_) return false;
   reload_at_ = now + kReloadInterval;
   Reload(client_.get());
-  Reload(etcd_.get());
+  Reload(other_.get());
   return Reload(peer_.get()) && outbound_->LostTrust();
 }
 

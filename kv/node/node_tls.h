@@ -54,10 +54,10 @@ class NodeTls {
   [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& peer() const { return peer_; }
   [[nodiscard]] raft::TlsCredentialsFor outbound() const;
 
-  // For the connections to a followed etcd. Null without TLS, and outside a takeover.
-  [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& etcd() const { return etcd_; }
-  absl::Status OpenEtcd(const Settings& settings);  // REQUIRES: settings.follow.
-  void CloseEtcd() { etcd_.reset(); }
+  // For a feature's connections to another cluster, so that those files are reloaded too. May be null.
+  [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& other() const { return other_; }
+  absl::Status OpenOther(const std::string& name, const tls::Policy& policy);
+  void CloseOther() { other_.reset(); }
 
   // Reloads changed files. Returns true if outgoing peer connections must be redialled.
   [[nodiscard]] bool Step(std::chrono::steady_clock::time_point now);
@@ -65,7 +65,7 @@ class NodeTls {
  private:
   std::shared_ptr<tls::CredentialsSource> client_;
   std::shared_ptr<tls::CredentialsSource> peer_;
-  std::shared_ptr<tls::CredentialsSource> etcd_;
+  std::shared_ptr<tls::CredentialsSource> other_;
   std::shared_ptr<PeerCredentials> outbound_;
   std::chrono::steady_clock::time_point reload_at_;
   std::chrono::steady_clock::time_point warn_at_;

@@ -11,7 +11,7 @@ cairn_library(cairn_sim
           slow_run.cc storage_invariants.cc trace.cc watcher.cc
           managed/managed_cluster.cc managed/managed_host.cc
           supervised/bystander.cc supervised/sim_supervisor.cc supervised/supervised_cluster.cc
-  DEPS cairn_memory_store cairn_apply cairn_store cairn_maintenance cairn_replica cairn_core cairn_log cairn_sim_disk
+  DEPS cairn_memory_store cairn_apply cairn_store cairn_repair cairn_replica cairn_core cairn_log cairn_sim_disk
        cairn_proto_etcd cairn_proto_server cairn_base
   PCH grpc)
 cairn_binary(cairn-sim SOURCES main.cc DEPS cairn_sim cairn_source_root CLI11::CLI11 PCH grpc)

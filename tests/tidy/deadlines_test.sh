@@ -6,7 +6,7 @@ cd "$1" || exit 1
 
 readonly DEADLINE='WithDeadline\(|absl::Now\(\) *[-+<>]|[-+<>=] *absl::Now\(\)'
 # These compare dates.
-readonly DATES='^(kv/node/(node_tls|parts/backups)|kv/feature/recovery/(backup/backup_schedule|repair/report|objects/s3/aws_credentials))\.cc:'
+readonly DATES='^(kv/node/node_tls|kv/feature/repair/offline/report|kv/feature/recovery/(backup/backup_schedule|parts/backups|objects/s3/aws_credentials))\.cc:'
 
 grep -qE "$DEADLINE" <<<'deadline = absl::Now() + timeout;' || { echo "the pattern finds nothing"; exit 1; }
 if grep -rnE --include='*.cc' --include='*.h' "$DEADLINE" kv raft cmd/cairnd | grep -vE "$DATES"; then

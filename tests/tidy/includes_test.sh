@@ -36,7 +36,7 @@ rules() {
   for folder in cairnd cairnctl cairn-bench cairn-router cairn-torture; do
     rule "cmd/$folder" "\"cmd/(?!$folder/)" "programs share code through libraries"
   done
-  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|etcd|recovery|membership|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
+  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|assembly|feature|membership|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
 }
 
 root=$1
@@ -72,9 +72,9 @@ if [ "$noticed" -ne 13 ]; then
 fi
 
 # The build checks the order of kv's folders.
-layers() { cmake -DROOT="$root" -DLAYERS="$1" -P "$check_layers" 2>&1 | tr -s ' \n' ' '; }
-[ -z "$(layers api,client,config,store,apply,recovery,etcd)" ] || { echo "layers in order were rejected"; exit 1; }
-found=$(layers api,client,apply,config,recovery,etcd)
-for expected in "kv/apply/a.h includes kv/config/settings.h" "kv/store/a.h is in no layer"; do
+layers() { cmake -DROOT="$root" -DLAYERS="$1" -DUSES="${2:-}" -P "$check_layers" 2>&1 | tr -s ' \n' ' '; }
+[ -z "$(layers api,client,config,store,apply,feature/recovery,feature/etcd etcd:recovery)" ] || { echo "layers in order were rejected"; exit 1; }
+found=$(layers api,client,apply,config,feature/recovery,feature/etcd)
+for expected in "kv/apply/a.h includes kv/config/settings.h" "kv/store/a.h is in no layer" "target.h, which is another feature"; do
   [[ $found == *"$expected"* ]] || { echo "the check of the layers missed that $expected: $found"; exit 1; }
 done

@@ -9,11 +9,11 @@
 namespace cairn::kv::api {
 namespace {
 
-bool IsLeaseRenewal(const AccessRule& rule) { return rule.path == "/etcdserverpb.Lease/LeaseKeepAlive"; }
+bool IsLeaseRenewal(const Method& method) { return method.path == "/etcdserverpb.Lease/LeaseKeepAlive"; }
 
 // Decides whether the caller may use a method under the given auth state. Access is denied by default: a
-// method that is missing from the access table is denied even to root, and one that depends on keys but has
-// no requirement is denied to all others, so that an omission cannot expose data. A read bypasses the log and
+// method that depends on keys but has no requirement is denied to all but root, so that an omission cannot
+// expose data. A read bypasses the log and
 // depends on this check alone. A write is checked again when it is applied, because permissions may change
 // before then.
 absl::Status CheckAgainstState(const auth::State& state, const CallerIdentity& caller, AccessLevel level,
@@ -22,7 +22,7 @@ absl::Status CheckAgainstState(const auth::State& state, const CallerIdentity& c
   CAIRN_RETURN_IF_ERROR(caller.error);
   if (caller.HasLoggedOut()) return auth::InvalidToken();
   CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(state, caller.principal));
-  if (level == AccessLevel::kUnlisted) return auth::PermissionDenied();
+
   if (level == AccessLevel::kUser || rights.unrestricted()) return absl::OkStatus();
   if (level == AccessLevel::kBackup || level == AccessLevel::kOnCall) {
     const bool has_right =
@@ -63,7 +63,7 @@ CallerIdentity AccessControl::OwnerOf(std::string_view token) const {
 CallerIdentity AccessControl::Identify(const CallContext& context) const {
   if (const std::string_view token = context.metadata.token; !token.empty()) {
     CallerIdentity caller = OwnerOf(token);
-    if (caller.error.ok() && Methods()[context.method].is_served_as_stream())
+    if (caller.error.ok() && context.method->is_served_as_stream())
       caller.logged_out = deps_.tokens->WatchLogout(token);
     return caller;
   }
@@ -74,41 +74,40 @@ CallerIdentity AccessControl::Identify(const CallContext& context) const {
 }
 
 AccessControl::AuthResult AccessControl::Authenticate(const CallContext& context) const {
-  const MethodIndex method = context.method;
+  const Method& method = *context.method;
   const std::string_view token = context.metadata.token;
-  const AccessRule& rule = RuleFor(method);
+
   if (!deps_.state) return {};
-  if (rule.level == AccessLevel::kNothing)
-    return {.caller = {.needs_first_token =
-                           Methods()[method].name == "Authenticate" && NeedsFirstToken(context)}};
-  if (deps_.anonymous_member_list && Methods()[method].name == "MemberList") return {};
+  if (method.access == AccessLevel::kNothing)
+    return {.caller = {.needs_first_token = method.name == "Authenticate" && NeedsFirstToken(context)}};
+  if (deps_.anonymous_member_list && method.name == "MemberList") return {};
   const std::shared_ptr<const auth::State> now = state();
   // A stream may outlive the enabling of auth.
-  if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
+  if (token.empty() && now->users.all().empty() && !method.audited && !method.is_served_as_stream())
     return {};
 
   AuthResult result{.caller = Identify(context)};
   // Also with a valid token, which its holder could omit.
-  result.caller.exempt = deps_.anonymous_lease_renewal && IsLeaseRenewal(rule);
+  result.caller.exempt = deps_.anonymous_lease_renewal && IsLeaseRenewal(method);
   if (result.caller.exempt) return result;
   const CallerIdentity& caller = result.caller;
-  const bool user_suffices = rule.level == AccessLevel::kPermission || rule.level == AccessLevel::kPerWatch;
-  const absl::Status status =
-      CheckAgainstState(*now, caller, user_suffices ? AccessLevel::kUser : rule.level, nullptr);
+  const bool user_suffices =
+      method.access == AccessLevel::kPermission || method.access == AccessLevel::kPerWatch;
+  const absl::Status status = CheckAgainstState(
+      *now, caller, user_suffices ? AccessLevel::kUser : AccessLevel{method.access}, nullptr);
   result.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
                         (!caller.error.ok() && deps_.tokens->MayBePending(token));
   result.login_pending = !status.ok() && deps_.tokens->MayBePending(token);
-  if (rule.level != AccessLevel::kPerWatch) result.status = status;
+  if (method.access != AccessLevel::kPerWatch) result.status = status;
   return result;
 }
 
-absl::Status AccessControl::AuthorizeHttp(std::string_view path, std::string_view authorization,
-                                          std::string_view address) {
-  const AccessRule& rule = RuleFor(Surface::kHttp, path);
+absl::Status AccessControl::AuthorizeHttp(std::string_view path, AccessLevel level,
+                                          std::string_view authorization, std::string_view address) {
   const CallerIdentity caller =
       deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : CallerIdentity();
-  absl::Status status = Check(caller, rule.level);
-  Record(rule, caller, {.address = address, .result = status});
+  absl::Status status = Check(caller, level);
+  Record(Method{.path = path, .access = level}, caller, {.address = address, .result = status});
   return status;
 }
 
@@ -127,20 +126,19 @@ Payload AccessControl::AsUser(const Principal& principal, Payload command) const
   return kv::AsUser(*state(), principal, std::move(command));
 }
 
-std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view request) const {
+std::string AccessControl::DescribeForAudit(const Method& method, std::string_view request) const {
   if (deps_.audit_log == nullptr) return "";
-  const MethodInfo& info = Methods()[method];
-  return RuleFor(method).audited || info.service == services::kAuth ? DescribeRequest(info, request) : "";
+  return method.audited || method.service == services::kAuth ? DescribeRequest(method, request) : "";
 }
 
-void AccessControl::Record(const AccessRule& rule, const CallerIdentity& caller, AuditRecord record) {
+void AccessControl::Record(const Method& method, const CallerIdentity& caller, AuditRecord record) {
   const absl::Status& result = record.result;
   record.denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
                                    result == auth::UserHasNoPassword());
   if (record.denied) ++denials_;
-  if (record.denied && IsLeaseRenewal(rule) && auth::NeedsLogin(result)) ++unauthenticated_renewals_;
-  if (deps_.audit_log == nullptr || !(record.denied || rule.audited || !record.keys.empty())) return;
-  record.method = rule.path;
+  if (record.denied && IsLeaseRenewal(method) && auth::NeedsLogin(result)) ++unauthenticated_renewals_;
+  if (deps_.audit_log == nullptr || !(record.denied || method.audited || !record.keys.empty())) return;
+  record.method = method.path;
   record.user = caller.principal.user;
   deps_.audit_log->Append(record);
 }
@@ -148,7 +146,7 @@ void AccessControl::Record(const AccessRule& rule, const CallerIdentity& caller,
 void AccessControl::Record(const CallContext& context, const CallerIdentity& caller, AuditRecord record) {
   record.address = context.connection->address;
   if (context.connection->certificate) record.certificate = *context.connection->certificate;
-  Record(RuleFor(context.method), caller, std::move(record));
+  Record(*context.method, caller, std::move(record));
 }
 
 }  // namespace cairn::kv::api

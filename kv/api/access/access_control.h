@@ -11,7 +11,6 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/api/access/access_table.h"
 #include "kv/api/access/audit_log.h"
 #include "kv/api/access/audited_keys.h"
 #include "kv/api/protocol/call_stream.h"
@@ -46,7 +45,7 @@ struct CallerIdentity {
   [[nodiscard]] bool HasLoggedOut() const { return logged_out != nullptr && *logged_out; }
 };
 
-// The permission that a request needs beyond its row of the access table. Not evaluated for root.
+// The permission that a request needs beyond Method::access. Not evaluated for root.
 using Requirement = std::function<absl::StatusOr<bool>(const auth::Rights&)>;
 
 Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range);
@@ -73,7 +72,8 @@ class AccessControl {
   [[nodiscard]] AuthResult Authenticate(const CallContext& context) const;
 
   // Authorizes an HTTP path outside the gateway, by token only. Records a denial.
-  absl::Status AuthorizeHttp(std::string_view path, std::string_view authorization, std::string_view address);
+  absl::Status AuthorizeHttp(std::string_view path, AccessLevel level, std::string_view authorization,
+                             std::string_view address);
 
   // kPermission and kPerWatch without a requirement are denied to all but root.
   [[nodiscard]] absl::Status Check(const CallerIdentity& caller, AccessLevel level,
@@ -85,10 +85,10 @@ class AccessControl {
   [[nodiscard]] Payload AsUser(const Principal& principal, Payload command) const;
 
   // Describes a request for Record(); empty unless the audit log needs it.
-  [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
+  [[nodiscard]] std::string DescribeForAudit(const Method& method, std::string_view request) const;
   [[nodiscard]] const AuditedKeys& audited_keys() const { return audited_keys_; }
   // Counts a denial and writes an audit record if due. Both fill in what their other arguments tell.
-  void Record(const AccessRule& rule, const CallerIdentity& caller, AuditRecord record);
+  void Record(const Method& method, const CallerIdentity& caller, AuditRecord record);
   void Record(const CallContext& context, const CallerIdentity& caller, AuditRecord record);
   // Changes when a logout has ended the token of an open stream.
   [[nodiscard]] std::uint64_t logouts() const {

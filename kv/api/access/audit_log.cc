@@ -251,7 +251,7 @@ std::string AuditLog::problem() const {
   return "";
 }
 
-std::string DescribeRequest(const MethodInfo& method, std::string_view bytes) {
+std::string DescribeRequest(const Method& method, std::string_view bytes) {
   namespace protobuf = google::protobuf;
   const protobuf::MethodDescriptor* const descriptor =
       protobuf::DescriptorPool::generated_pool()->FindMethodByName(

@@ -64,6 +64,6 @@ class AuditLog {
 };
 
 // A request as JSON, without its passwords; empty if it is malformed.
-std::string DescribeRequest(const MethodInfo& method, std::string_view bytes);
+std::string DescribeRequest(const Method& method, std::string_view bytes);
 
 }  // namespace cairn::kv::api

@@ -9,7 +9,6 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/admin/metrics_text.h"
-#include "kv/api/admin/status_page.h"
 #include "kv/api/port/http/gzip.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/model/etcd_version.h"
@@ -63,6 +62,11 @@ std::string AlarmIn(const Alarms& alarms, const std::vector<std::string>& exclud
 
 std::string FailureOf(const absl::Status& status) { return std::string(MessageOf(status)); }
 
+bool IsProbePath(std::string_view path) {
+  return path == "/metrics" || path == "/health" || path == "/livez" || path == "/readyz" ||
+         path.starts_with("/livez/") || path.starts_with("/readyz/");
+}
+
 HttpResponse MetricsResponse(const HttpRequest& request, std::string text) {
   HttpResponse response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
                         .body = std::move(text),
@@ -79,17 +83,14 @@ HttpResponse HttpRoutes::NotFound() { return {.status = 404, .body = "404 page n
 
 void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond) {
   if (request.method == "OPTIONS") return respond({.body = "", .headers = {}});
-  if (auto redirect = StatusPageRedirect(request)) return respond(*std::move(redirect));
+
   const std::string& path = request.path;
   const auto livez = NameBelow(path, "/livez/");
   const auto readyz = NameBelow(path, "/readyz/");
-  std::optional<HttpResponse> page = StatusPageFile(path);
-  const bool known = RuleFor(Surface::kHttp, path).level == AccessLevel::kNothing &&
-                     (page || !path.starts_with("/ui")) && (!livez || Contains(LivezChecks(), *livez)) &&
+  const bool known = (path == "/version" || IsProbePath(path)) &&
+                     (!livez || Contains(LivezChecks(), *livez)) &&
                      (!readyz || Contains(ReadyzChecks(), *readyz));
   if (!known) return respond(NotFound());
-  if (const absl::Status served = CheckPhase(Surface::kHttp, path, backend_.phase()); !served.ok())
-    return respond({.status = 503, .body = fmt::format("{}\n", MessageOf(served)), .headers = {}});
   // As in etcd, HEAD is allowed on /metrics only. The server omits the body.
   const bool allows_head = path == "/metrics";
   if (request.method != "GET" && !(allows_head && request.method == "HEAD")) {
@@ -97,7 +98,7 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
                     .body = "Method Not Allowed\n",
                     .headers = {{"Allow", allows_head ? "GET, HEAD" : "GET"}}});
   }
-  if (page) return respond(*std::move(page));
+
   if (path == "/version") return respond(Version());
   if (path == "/health") return Health(request, std::move(respond));
   if (path == "/livez") return Checks(request, LivezChecks(), std::move(respond));
@@ -221,11 +222,6 @@ void HttpRoutes::Checks(const HttpRequest& request, std::vector<std::string> nam
 namespace {
 
 constexpr std::size_t kMaxProbeConnections = 256;
-
-bool IsProbePath(std::string_view path) {
-  return path == "/metrics" || path == "/health" || path == "/livez" || path == "/readyz" ||
-         path.starts_with("/livez/") || path.starts_with("/readyz/");
-}
 
 }  // namespace
 

@@ -15,7 +15,7 @@
 
 namespace cairn::kv::api {
 
-// Serves /ui, /version, /health, /livez, /readyz (and their individual checks) and /metrics; other paths get
+// Serves /version, /health, /livez, /readyz (and their individual checks) and /metrics; other paths get
 // 404. Runs on the HTTP server's thread, so that probes succeed while the gRPC pollers are busy.
 class HttpRoutes {
  public:

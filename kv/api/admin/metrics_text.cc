@@ -10,7 +10,7 @@
 
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/admin/process_stats.h"
-#include "kv/api/services/space_check.h"
+#include "kv/api/services/maintenance_service.h"
 #include "kv/model/etcd_version.h"
 #include "raft/log/full_disk.h"
 
@@ -27,32 +27,25 @@ std::vector<double> Exponential(double first, double factor, int count) {
   return bounds;
 }
 
-// Whether a call takes long on a healthy member: it waits for other clients or members, scans the store, or
-// hashes a password. etcd's alert on slow calls covers every `unary` method but Defragment. It is silent on
-// etcd only because etcd exports no durations by default.
-bool IsLongUnary(const MethodInfo& method) {
-  constexpr auto kNames =
-      std::to_array<std::string_view>({"Hash", "HashKV", "Authenticate", "UserAdd", "UserChangePassword"});
-  constexpr std::array kServices = {services::kMembers,   services::kIntegrity, services::kDiagnosis,
-                                    services::kMigration, services::kHistory,   services::kSpace};
-  return method.type == RpcType::kUnary && (method.waits || std::ranges::count(kNames, method.name) > 0 ||
-                                            std::ranges::count(kServices, method.service) > 0);
-}
+// etcd's alert on slow calls covers every `unary` method but Defragment. It is silent on etcd only because
+// etcd exports no durations by default.
+bool IsLongUnary(const Method& method) { return method.slow || method.waits(); }
 
 void AddRpc(const Backend& backend, MetricFamilies& out) {
   std::vector<RpcMetrics::PerMethod> methods;
   std::vector<Labels> labels;
-  for (MethodIndex i = 0; i < kMethods; ++i) {
-    const MethodInfo& method = Methods()[i];
-    methods.push_back(backend.metrics.Read(i));
+  const std::vector<const Method*>& rows = backend.methods.of_clients();
+  for (const Method* const row : rows) {
+    const Method& method = *row;
+    methods.push_back(backend.metrics.Read(method));
     labels.push_back({{"grpc_type", std::string(RpcTypeName(method.type))},
                       {"grpc_service", std::string(method.service)},
                       {"grpc_method", std::string(method.name)}});
   }
   out.Begin("grpc_server_started_total", "RPCs started.", MetricType::Counter);
-  for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].started, labels[i]);
+  for (std::size_t i = 0; i < rows.size(); ++i) out.AddCounter(methods[i].started, labels[i]);
   out.Begin("grpc_server_handled_total", "RPCs finished, by code.", MetricType::Counter);
-  for (MethodIndex i = 0; i < kMethods; ++i) {
+  for (std::size_t i = 0; i < rows.size(); ++i) {
     Labels with_code = labels[i];
     with_code.emplace_back("grpc_code", "");
     for (std::size_t code = 0; code < RpcMetrics::kCodes; ++code) {
@@ -61,17 +54,17 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
     }
   }
   out.Begin("grpc_server_msg_received_total", "Messages received.", MetricType::Counter);
-  for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].messages_received, labels[i]);
+  for (std::size_t i = 0; i < rows.size(); ++i) out.AddCounter(methods[i].messages_received, labels[i]);
   out.Begin("grpc_server_msg_sent_total", "Messages sent.", MetricType::Counter);
-  for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].messages_sent, labels[i]);
+  for (std::size_t i = 0; i < rows.size(); ++i) out.AddCounter(methods[i].messages_sent, labels[i]);
   out.Begin("grpc_server_handling_seconds",
             "Time from the arrival of an RPC to its response. Locks and other calls that are slow by design "
             "have the type `long_unary`.",
             MetricType::Histogram);
-  for (MethodIndex i = 0; i < kMethods; ++i) {
+  for (std::size_t i = 0; i < rows.size(); ++i) {
     // Empty histograms of the other methods would be half of the response.
-    if (methods[i].started == 0 && Methods()[i].service != services::kKv) continue;
-    if (IsLongUnary(Methods()[i])) labels[i].front().second = "long_unary";
+    if (methods[i].started == 0 && rows[i]->service != services::kKv) continue;
+    if (IsLongUnary(*rows[i])) labels[i].front().second = "long_unary";
     out.AddHistogram(RpcMetrics::kBuckets, methods[i].durations, methods[i].seconds, labels[i]);
   }
   out.Begin("etcd_server_client_requests_total", "Requests by the API version that the client named.",
@@ -87,7 +80,7 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
 }
 
 // etcd's name for a request that it reads from the store or proposes; empty for the others.
-std::string RequestTypeOf(const MethodInfo& method) {
+std::string RequestTypeOf(const Method& method) {
   const std::string name(method.name);
   if (method.is_served_as_stream()) return "";
   if (method.service == services::kKv) return name == "Compact" ? "Compaction" : name;
@@ -100,18 +93,18 @@ void AddRequestDurations(const Backend& backend, MetricFamilies& out) {
   out.Begin("etcd_server_request_duration_seconds",
             "Time to serve a request, by type. A write that was applied counts as a success.",
             MetricType::Histogram);
-  const auto add = [&](MethodIndex method, const std::string& type, bool always) {
+  const auto add = [&](std::size_t index, const std::string& type, bool always) {
     for (const bool success : {false, true}) {
-      const RpcMetrics::RequestDurations served = backend.metrics.ReadServed(method, success);
+      const RpcMetrics::RequestDurations served = backend.metrics.ReadServed(index, success);
       if (!always && std::reduce(served.counts.begin(), served.counts.end()) == 0) continue;
       out.AddHistogram(RpcMetrics::kRequestBuckets, served.counts, served.seconds,
                        {{"success", success ? "true" : "false"}, {"type", type}});
     }
   };
   add(RpcMetrics::kReadOnlyTxn, "ReadonlyTxn", true);
-  for (MethodIndex i = 0; i < kMethods; ++i) {
-    const std::string type = RequestTypeOf(Methods()[i]);
-    if (!type.empty()) add(i, type, Methods()[i].service == services::kKv);
+  for (const Method* const method : backend.methods.of_clients()) {
+    const std::string type = RequestTypeOf(*method);
+    if (!type.empty()) add(method->index, type, method->service == services::kKv);
   }
 }
 

@@ -2,22 +2,9 @@
 
 #include "kv/model/errors.h"
 #include "kv/model/member.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::api {
-
-MemberPhase Backend::phase() const {
-  return deps.follow.phase ? deps.follow.phase() : MemberPhase::kIndependent;
-}
-
-void Backend::CountForQuota(std::string_view key, const absl::Status& result) const {
-  // Other errors can precede the permission check, which would let a tenant add to another's figures.
-  if (key.empty() || (!result.ok() && result != errors::NoSpace())) return;
-  const std::shared_ptr<const PrefixQuotaTable> table = deps.prefix_quotas();
-  PrefixQuota* const quota = table->Covering(key);
-  if (quota == nullptr) return;
-  ++quota->requests;
-  if (!result.ok()) ++quota->rejections;
-}
 
 // Users that were imported from etcd may come without an auth revision.
 bool Backend::HasUsedAuth() const {
@@ -29,12 +16,8 @@ MemberHealth Backend::health() const {
   return {.corruption = deps.corruption_state == nullptr ? "" : deps.corruption_state->finding(),
           .degradation = deps.degradation->cause(),
           .running = draining.load() ? errors::Stopped() : absl::OkStatus(),
-          .keys = CheckHasKeys(),
+          .keys = CheckOffers(Needs::kKeys),
           .leader = deps.group.has_leader() ? absl::OkStatus() : errors::NoLeader()};
-}
-
-absl::Status Backend::CheckHasKeys() const {
-  return CheckPhase(Surface::kClientRpc, "/etcdserverpb.KV/Range", phase());
 }
 
 bool Backend::IsUnlisted() const {
@@ -61,9 +44,8 @@ bool Backend::IsUninitialized() const {
 //
 // A sole voter has no other member to send clients to. If its files are damaged it still serves reads, which
 // fail by a checksum where they meet the damage, so that the rest of the data can be saved.
-absl::Status Backend::CheckServes(MethodIndex index) const {
-  if (const MemberPhase now = phase(); HandlingOf(index, now) == Handling::kReject) return RejectionIn(now);
-  const MethodInfo& method = Methods()[index];
+absl::Status Backend::CheckServes(const Method& method) const {
+  CAIRN_RETURN_IF_ERROR(CheckOffers(method.needs));
   if (method.allowed_in_quarantine) return absl::OkStatus();
   if (deps.corruption_state == nullptr || !deps.corruption_state->is_corrupt())
     return deps.degradation->rejects_requests() ? errors::Stalled() : absl::OkStatus();

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <vector>
 
 #include "kv/api/async/worker.h"
 #include "kv/api/backend/client_limits.h"
@@ -28,7 +29,8 @@
 
 namespace cairn::kv::api {
 
-class Diagnostics;
+class HttpExchange;
+struct HttpRequest;
 
 // Each backup pins a checkpoint and competes for the disk.
 inline constexpr int kMaxBackups = 2;
@@ -44,7 +46,7 @@ struct MemberHealth {
   absl::Status leader;
 };
 
-// The state that all calls share: dependencies, limits, workers and counters. One per ApiServer; outlives its
+// The state that the calls of both ports share: dependencies, limits, workers and counters. It outlives the
 // calls. Thread-safe.
 struct Backend {
   Backend(ApiOptions the_options, ApiDependencies the_dependencies)
@@ -71,15 +73,13 @@ struct Backend {
   [[nodiscard]] bool HasUsedAuth() const;
 
   [[nodiscard]] MemberHealth health() const;
-  // Counts a KV request for the quota that covers its first key, if there is one.
-  void CountForQuota(std::string_view key, const absl::Status& result) const;
-  [[nodiscard]] MemberPhase phase() const;
-  // Fails while the cluster loads etcd's data, or follows etcd without this member.
-  [[nodiscard]] absl::Status CheckHasKeys() const;
+  [[nodiscard]] absl::Status CheckOffers(Needs needs) const {  // To clients.
+    return deps.client_gate ? deps.client_gate(needs) : absl::OkStatus();
+  }
 
-  // Fails if the phase table, a stall or corruption bars this member from serving the method. A sole voter
+  // Fails if the gate, a stall or corruption bars this member from serving the method. A sole voter
   // with damaged files rejects writes but serves reads, since the readable data is correct.
-  [[nodiscard]] absl::Status CheckServes(MethodIndex index) const;
+  [[nodiscard]] absl::Status CheckServes(const Method& method) const;
 
   const ApiOptions options;
   ApiDependencies deps;
@@ -124,9 +124,8 @@ struct Backend {
       std::make_shared<auth::CheckedPasswords>();
   // For signing tokens, and asking the members before the first auth change. Calls in flight bound it.
   BlockingPool auth_worker{std::numeric_limits<std::size_t>::max(), (options.readers + 1) / 2};
-  BlockingPool members_worker{16};  // Serializes membership changes.
 
-  std::atomic<bool> draining{false};  // Streams follow MethodInfo::on_drain; unary requests are served.
+  std::atomic<bool> draining{false};  // Streams follow Method::on_drain; unary requests are served.
   // A request is counted in `pending_calls` before it reads `stopping`. So once this is set and the count
   // reaches zero, all further requests are rejected.
   std::atomic<bool> stopping{false};
@@ -137,7 +136,10 @@ struct Backend {
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.
   RequestQueue requests{options, pending_calls, request_bytes_in_flight, response_memory.files()};
 
-  Diagnostics* diagnostics = nullptr;  // The ApiServer's; null on the peer port.
+  // Filled before a port opens. These come last, because the handlers' own workers use the other fields.
+  MethodTable methods;
+  // For HTTP paths beside the gateway and the probes. Each returns whether it has taken the request.
+  std::vector<std::function<bool(const HttpRequest&, const HttpExchange&)>> pages;
 };
 
 }  // namespace cairn::kv::api

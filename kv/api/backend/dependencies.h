@@ -13,13 +13,10 @@
 #include <vector>
 
 #include "kv/api/access/access_control.h"
-#include "kv/api/access/phase_table.h"
 #include "kv/api/backend/backup_stream.h"
-#include "kv/api/backend/upstream.h"
 #include "kv/lease/lease_state.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
-#include "kv/model/follow.h"
 #include "kv/model/member.h"
 #include "kv/model/member_health.h"
 #include "kv/model/prefix_quota.h"
@@ -41,6 +38,9 @@ class CredentialsSource;
 namespace cairn::kv {
 
 class MemberChanges;
+namespace api {
+class WritePolicy;
+}
 namespace trace {
 class Tracer;
 }
@@ -82,13 +82,6 @@ struct MetricsDependencies {
   };
 };
 
-// For the Migration service, and for routing calls during a takeover from etcd.
-struct FollowDependencies {
-  api::Upstream* upstream = nullptr;                  // Null without --follow-etcd.
-  std::function<api::MemberPhase()> phase = nullptr;  // Null: kIndependent.
-  std::function<FollowState()> state = [] { return FollowState(); };
-};
-
 // What all calls use, then a group for each service. All must outlive the ApiServer. The functions are called
 // from any of its threads and must not block unless noted.
 struct ApiDependencies {
@@ -108,12 +101,18 @@ struct ApiDependencies {
   ClusterDependencies cluster = {};
   MaintenanceDependencies maintenance = {};
   MetricsDependencies metrics = {};
-  FollowDependencies follow = {};
+
   std::shared_ptr<const Degradation> degradation = std::make_shared<Degradation>();
   std::function<std::shared_ptr<const PrefixQuotaTable>()> prefix_quotas = [] {
     return std::make_shared<PrefixQuotaTable>();
   };
-  std::function<std::size_t(std::string_view user)> leases_of = [](std::string_view) { return 0; };
+  api::WritePolicy* write_policy = nullptr;
+
+  // Set if `group` also involves another cluster. It is this cluster's alone, for the calls without
+  // Needs::kKeys, so that operators can inspect this cluster while the other is down.
+  raft::Group* own_group = nullptr;
+  api::Gate client_gate = nullptr;  // Without these, the member offers everything.
+  api::Gate peer_gate = nullptr;
 };
 
 }  // namespace cairn::kv

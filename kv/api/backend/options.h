@@ -1,24 +1,15 @@
 #pragma once
 
-#include <absl/functional/function_ref.h>
-#include <absl/status/statusor.h>
-
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "kv/api/port/net/listen_address.h"
 #include "kv/model/stamp.h"
 #include "kv/store/response/response_memory.h"
-#include "raft/transport/peer_url.h"
-
-namespace cairn::v1 {
-class MemberDetails;
-}
 
 namespace cairn::kv {
 
@@ -32,19 +23,8 @@ struct ApiOptions {
 
   std::vector<ListenAddress> listen_probes;  // Separate listeners for /metrics and health checks.
 
-  std::vector<ListenAddress> listen_peers = {};        // Only for diagnosis: the node opens them.
-  raft::TlsCredentialsFor peer_credentials = nullptr;  // For calls to other members.
-
   // Adds the owner's metrics to each scrape. Any thread; must not block.
   std::function<void(api::MetricFamilies&)> add_metrics = nullptr;
-  std::function<void(cairn::v1::MemberDetails&)> add_details = nullptr;  // The same for each Diagnose.
-
-  // As in kv/feature/profile/profiler.h.
-  struct Profiler {
-    absl::StatusOr<std::string> (*cpu)(absl::FunctionRef<void()> wait);
-    absl::StatusOr<std::string> (*heap)();
-  };
-  std::optional<Profiler> profiler = std::nullopt;  // Enables /debug/pprof. Needs ApiDependencies::tracer.
 
   // The allowed Host names and CORS origins of requests other than gRPC. "*" allows all.
   std::vector<std::string> http_hosts = {"*"};

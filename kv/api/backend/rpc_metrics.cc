@@ -4,8 +4,8 @@
 
 namespace cairn::kv::api {
 
-void RpcMetrics::Handled(MethodIndex method, absl::StatusCode code, std::chrono::nanoseconds duration) {
-  Counters& counters = methods_[method];
+void RpcMetrics::Handled(const Method& method, absl::StatusCode code, std::chrono::nanoseconds duration) {
+  Counters& counters = methods_[method.index];
   const auto number = static_cast<std::size_t>(code);
   Add(counters.handled[number < kCodes ? number : static_cast<std::size_t>(absl::StatusCode::kUnknown)]);
   const double seconds = std::chrono::duration<double>(duration).count();
@@ -14,23 +14,23 @@ void RpcMetrics::Handled(MethodIndex method, absl::StatusCode code, std::chrono:
   Add(counters.nanoseconds, static_cast<std::uint64_t>(std::max<std::int64_t>(0, duration.count())));
 }
 
-void RpcMetrics::Served(MethodIndex method, bool success, std::chrono::nanoseconds duration) {
-  ServedCounters& counters = served_[method][success ? 1 : 0];
+void RpcMetrics::Served(std::size_t index, bool success, std::chrono::nanoseconds duration) {
+  ServedCounters& counters = served_[index][success ? 1 : 0];
   const double seconds = std::chrono::duration<double>(duration).count();
   const auto bucket = std::ranges::lower_bound(kRequestBuckets, seconds) - kRequestBuckets.begin();
   Add(counters.counts[static_cast<std::size_t>(bucket)]);
   Add(counters.nanoseconds, static_cast<std::uint64_t>(std::max<std::int64_t>(0, duration.count())));
 }
 
-RpcMetrics::RequestDurations RpcMetrics::ReadServed(MethodIndex method, bool success) const {
-  const ServedCounters& counters = served_[method][success ? 1 : 0];
+RpcMetrics::RequestDurations RpcMetrics::ReadServed(std::size_t index, bool success) const {
+  const ServedCounters& counters = served_[index][success ? 1 : 0];
   RequestDurations read{.seconds = static_cast<double>(Get(counters.nanoseconds)) / 1e9};
   for (std::size_t i = 0; i < read.counts.size(); ++i) read.counts[i] = Get(counters.counts[i]);
   return read;
 }
 
-RpcMetrics::PerMethod RpcMetrics::Read(MethodIndex method) const {
-  const Counters& counters = methods_[method];
+RpcMetrics::PerMethod RpcMetrics::Read(const Method& method) const {
+  const Counters& counters = methods_[method.index];
   PerMethod read;
   read.started = Get(counters.started);
   read.messages_received = Get(counters.messages_received);

@@ -24,19 +24,20 @@ class RpcMetrics {
   // The buckets of etcd_server_request_duration_seconds.
   static constexpr std::array<double, 14> kRequestBuckets = {.001, .002, .004, .008,  .016,  .032,  .064,
                                                              .128, .256, .512, 1.024, 2.048, 4.096, 8.192};
-  static constexpr MethodIndex kReadOnlyTxn = kMethods;  // Served() counts it apart from Txn.
+  // For Served(), which takes this or a Method::index, and so counts these apart from Txn.
+  static constexpr std::size_t kReadOnlyTxn = MethodTable::kMaxMethods;
   static constexpr std::size_t kMaxClientVersions = 16;
 
-  void Started(MethodIndex method) { Add(methods_[method].started); }
-  void Handled(MethodIndex method, absl::StatusCode code, std::chrono::nanoseconds duration);
+  void Started(const Method& method) { Add(methods_[method.index].started); }
+  void Handled(const Method& method, absl::StatusCode code, std::chrono::nanoseconds duration);
   // A unary request that has passed admission.
-  void Served(MethodIndex method, bool success, std::chrono::nanoseconds duration);
-  void Received(MethodIndex method, std::size_t bytes) {
-    Add(methods_[method].messages_received);
+  void Served(std::size_t index, bool success, std::chrono::nanoseconds duration);
+  void Received(const Method& method, std::size_t bytes) {
+    Add(methods_[method.index].messages_received);
     Add(bytes_received_, bytes);
   }
-  void Sent(MethodIndex method, std::size_t bytes) {
-    Add(methods_[method].messages_sent);
+  void Sent(const Method& method, std::size_t bytes) {
+    Add(methods_[method.index].messages_sent);
     Add(bytes_sent_, bytes);
   }
   // Counts a request by its client's API version ("" if it sent none).
@@ -53,13 +54,13 @@ class RpcMetrics {
     std::array<std::uint64_t, kBuckets.size() + 1> durations{};  // Not cumulative.
     double seconds = 0;
   };
-  [[nodiscard]] PerMethod Read(MethodIndex method) const;
+  [[nodiscard]] PerMethod Read(const Method& method) const;
 
   struct RequestDurations {
     std::array<std::uint64_t, kRequestBuckets.size() + 1> counts{};  // Not cumulative.
     double seconds = 0;
   };
-  [[nodiscard]] RequestDurations ReadServed(MethodIndex method, bool success) const;
+  [[nodiscard]] RequestDurations ReadServed(std::size_t index, bool success) const;
 
   struct ClientVersion {
     std::string version;
@@ -89,12 +90,12 @@ class RpcMetrics {
     std::array<Counter, kBuckets.size() + 1> durations{};
     Counter nanoseconds{0};
   };
-  std::array<Counters, kMethods> methods_;
+  std::array<Counters, MethodTable::kMaxMethods> methods_;
   struct alignas(64) ServedCounters {
     Counter nanoseconds{0};
     std::array<Counter, kRequestBuckets.size() + 1> counts{};
   };
-  std::array<std::array<ServedCounters, 2>, kMethods + 1> served_;  // By method and success.
+  std::array<std::array<ServedCounters, 2>, MethodTable::kMaxMethods + 1> served_;  // By method and success.
   Counter bytes_received_{0};
   Counter bytes_sent_{0};
   Counter cancelled_{0};

@@ -20,7 +20,6 @@ class Gateway final : private GatewayCall::Host {
  public:
   explicit Gateway(Poller& poller) : poller_(poller) {}
 
-  static bool StreamsBody(const HttpRequest& request);  // For HttpServerOptions.
   // Called on the HTTP server's thread. REQUIRES: IsGatewayPath(request.path).
   void Handle(const HttpRequest& request, HttpBody body, const HttpExchange& exchange);
 
@@ -42,7 +41,7 @@ class Gateway final : private GatewayCall::Host {
 
 [[nodiscard]] bool IsGatewayPath(std::string_view path);
 
-// The RPC served at `path`, if any.
-std::optional<MethodIndex> FindGatewayMethod(std::string_view path);
+// The RPC served at `path`, or null.
+const Method* FindGatewayMethod(const MethodTable& methods, std::string_view path);
 
 }  // namespace cairn::kv::api

@@ -19,8 +19,8 @@ HttpResponse JsonHead(int status) {
           .headers = {{"Grpc-Metadata-Content-Type", "application/grpc"}}};
 }
 
-absl::StatusOr<std::string> WholeJson(MethodIndex method, const EncodedMessage& message) {
-  const bool is_stream = Methods()[method].type != RpcType::kUnary;
+absl::StatusOr<std::string> WholeJson(const Method& method, const EncodedMessage& message) {
+  const bool is_stream = method.type != RpcType::kUnary;
   std::string json = is_stream ? "{\"result\":" : "";
   CAIRN_RETURN_IF_ERROR(AppendResponseJson(method, message, json));
   if (is_stream) json += "}\n";

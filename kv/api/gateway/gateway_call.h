@@ -49,8 +49,8 @@ class GatewayCall final : private CallStream {
   void Finish(const absl::Status& status) override;
   void Cancel() override;
 
-  [[nodiscard]] bool is_unary() const { return Methods()[method_].type == RpcType::kUnary; }
-  [[nodiscard]] bool is_bidi_stream() const { return Methods()[method_].type == RpcType::kBidiStream; }
+  [[nodiscard]] bool is_unary() const { return method_.type == RpcType::kUnary; }
+  [[nodiscard]] bool is_bidi_stream() const { return method_.type == RpcType::kBidiStream; }
 
   void BeginCall();
   absl::StatusOr<std::optional<Bytes>> NextMessage();  // Nullopt at the end of what has arrived.
@@ -77,7 +77,7 @@ class GatewayCall final : private CallStream {
   Backend& backend_;
   const Id id_;
   Request request_;
-  const MethodIndex method_ = request_.context.method;
+  const Method& method_ = *request_.context.method;
   const std::shared_ptr<const ClientConnection> connection_ = request_.context.connection;
   SharedLimit::Share partial_message_;  // Of an open body.
   Handler* handler_ = nullptr;

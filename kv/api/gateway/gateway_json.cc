@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <unordered_map>
 #include <utility>
 
 #include "etcd/rpc.pb.h"
@@ -103,27 +104,18 @@ std::string UrlOf(const pb::Descriptor& message) {
   return fmt::format("{}/{}", kUrlPrefix, message.full_name());
 }
 
-const Types& TypesOf(MethodIndex method) {
-  static const auto* const all = [] {
-    LinkDescriptors();
-    auto* types = new std::array<Types, kMethods>;
-    const pb::DescriptorPool& pool = *pb::DescriptorPool::generated_pool();
-    for (MethodIndex i = 0; i < kMethods; ++i) {
-      const MethodInfo& info = Methods()[i];
-      const pb::ServiceDescriptor* service = pool.FindServiceByName(std::string(info.service));
-      if (service == nullptr) continue;  // Health: not in the gateway.
-      const pb::MethodDescriptor* found = service->FindMethodByName(std::string(info.name));
-      CAIRN_ASSERT(found != nullptr, "{} is not in its .proto", info.Path());
-      (*types)[i] = {.request_type = found->input_type(),
-                     .response_type = found->output_type(),
-                     .request = UrlOf(*found->input_type()),
-                     .response = UrlOf(*found->output_type())};
-    }
-    return types;
-  }();
-  const Types& types = (*all)[method];
-  CAIRN_ASSERT(!types.request.empty(), "{} is not in the gateway", Methods()[method].Path());
-  return types;
+const Types& TypesOf(const Method& method) {
+  thread_local std::unordered_map<std::string_view, Types> by_path;
+  Types& types = by_path[method.path];
+  if (types.request_type != nullptr) return types;
+  LinkDescriptors();
+  const pb::MethodDescriptor* const found = pb::DescriptorPool::generated_pool()->FindMethodByName(
+      fmt::format("{}.{}", method.service, method.name));
+  CAIRN_ASSERT(found != nullptr, "{} is not in its .proto", method.path);
+  return types = {.request_type = found->input_type(),
+                  .response_type = found->output_type(),
+                  .request = UrlOf(*found->input_type()),
+                  .response = UrlOf(*found->output_type())};
 }
 
 pb::util::TypeResolver& Resolver() {
@@ -170,7 +162,7 @@ std::string Dump(const nlohmann::ordered_json& json) { return DumpJson(json); }
 
 }  // namespace
 
-absl::StatusOr<Bytes> RequestFromJson(MethodIndex method, std::string_view json) {
+absl::StatusOr<Bytes> RequestFromJson(const Method& method, std::string_view json) {
   if (json == "null") return Bytes::Own("");  // An empty message, as in etcd.
   if (!json.starts_with('{')) return NotAMessage();
   const Types& types = TypesOf(method);
@@ -183,7 +175,7 @@ absl::StatusOr<Bytes> RequestFromJson(MethodIndex method, std::string_view json)
   return Bytes::Own(*std::move(bytes));
 }
 
-absl::Status AppendResponseJson(MethodIndex method, const EncodedMessage& response, std::string& out) {
+absl::Status AppendResponseJson(const Method& method, const EncodedMessage& response, std::string& out) {
   std::string bytes;
   bytes.reserve(SizeOf(response));
   for (const Bytes& piece : response) bytes += piece.view;
@@ -198,7 +190,7 @@ absl::Status AppendMessageJson(const pb::Descriptor& type, std::string_view mess
   return Decode(UrlOf(type), in, out);
 }
 
-const pb::Descriptor& ResponseTypeOf(MethodIndex method) { return *TypesOf(method).response_type; }
+const pb::Descriptor& ResponseTypeOf(const Method& method) { return *TypesOf(method).response_type; }
 
 // The offset after the object or array that `rest_` starts with, or 0 if its end is still to come.
 absl::StatusOr<std::size_t> JsonValues::EndOfBrackets() {

@@ -18,15 +18,15 @@ namespace cairn::kv::api {
 // fields are ignored. Thread-safe.
 
 // InvalidArgument if `json` is not a request of `method`.
-absl::StatusOr<Bytes> RequestFromJson(MethodIndex method, std::string_view json);
+absl::StatusOr<Bytes> RequestFromJson(const Method& method, std::string_view json);
 
 // Appends the JSON of a response to `out`.
-absl::Status AppendResponseJson(MethodIndex method, const EncodedMessage& response, std::string& out);
+absl::Status AppendResponseJson(const Method& method, const EncodedMessage& response, std::string& out);
 
 // The same for any encoded message.
 absl::Status AppendMessageJson(const google::protobuf::Descriptor& type, std::string_view message,
                                std::string& out);
-const google::protobuf::Descriptor& ResponseTypeOf(MethodIndex method);
+const google::protobuf::Descriptor& ResponseTypeOf(const Method& method);
 
 // Splits a request body into its top-level JSON values.
 class JsonValues {

@@ -22,11 +22,11 @@ bool Parse(std::string_view text, Number least, Number& number) {
 
 }  // namespace
 
-absl::StatusOr<SessionSequence> SessionMetadata::SequenceFor(const MethodInfo& method) const {
+absl::StatusOr<SessionSequence> SessionMetadata::SequenceFor(const Method& method) const {
   if ((session.empty() && sequence.empty()) || method.reads) return SessionSequence{};
   if (!method.in_session) {
     return absl::InvalidArgumentError(
-        fmt::format("cairn: {} cannot be asked for in a session: leave cairn-session out", method.Path()));
+        fmt::format("cairn: {} cannot be asked for in a session: leave cairn-session out", method.path));
   }
   std::int64_t id = 0;
   SessionSequence parsed;

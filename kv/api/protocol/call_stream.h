@@ -25,7 +25,7 @@ struct SessionMetadata {
 
   // Parses the session ID and sequence; empty if none was sent or the method only reads. InvalidArgument if
   // they are malformed or the method cannot run in a session: ignoring them would break exactly-once.
-  [[nodiscard]] absl::StatusOr<SessionSequence> SequenceFor(const MethodInfo& method) const;
+  [[nodiscard]] absl::StatusOr<SessionSequence> SequenceFor(const Method& method) const;
 };
 
 // The metadata that a client sends with a call.
@@ -71,7 +71,7 @@ struct ClientConnection {
 
 // What is known about a call before its first message, whichever transport carries it.
 struct CallContext {
-  MethodIndex method = 0;
+  const Method* method = nullptr;
   std::shared_ptr<ClientConnection> connection = nullptr;
   ClientMetadata metadata = {};
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();

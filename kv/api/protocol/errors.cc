@@ -77,7 +77,7 @@ absl::Status UnknownMethod(std::string_view method) {
 
 absl::Status RetriedByGoClient() { return absl::UnavailableError("there is no connection available"); }
 
-absl::Status ForGoClient(absl::Status status, const MethodInfo& method, std::string_view api_version) {
+absl::Status ForGoClient(absl::Status status, const Method& method, std::string_view api_version) {
   if (api_version.empty()) return status;
   if (status == errors::NotSupportedForLearner() && api_version.size() == 3 && api_version < "3.6") {
     return absl::UnavailableError(status.message());

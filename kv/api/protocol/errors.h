@@ -25,7 +25,7 @@ absl::Status RequestMissing();  // The client half-closed without a message.
 
 // Rewrites a learner's or quarantined member's rejection so that etcd's Go client of this
 // `client-api-version` tries its next endpoint. Returns any other status unchanged.
-absl::Status ForGoClient(absl::Status status, const MethodInfo& method, std::string_view api_version);
+absl::Status ForGoClient(absl::Status status, const Method& method, std::string_view api_version);
 
 // The only error of a server after which etcd's Go client retries a write. The call must have had no effect.
 absl::Status RetriedByGoClient();

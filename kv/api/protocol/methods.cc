@@ -1,160 +1,47 @@
 #include "kv/api/protocol/methods.h"
 
-#include <algorithm>
-#include <unordered_map>
+#include <utility>
 
 #include "raft/base/assert.h"
 
 namespace cairn::kv::api {
 namespace {
 
-constexpr std::string_view kHealth = "grpc.health.v1.Health";
-
-constexpr std::array<MethodInfo, kMethods> kTable = {{
-    {.service = services::kKv, .name = "Range", .allowed_on_learner = true, .reads = true},
-    {.service = services::kKv,
-     .name = "RangeStream",
-     .type = RpcType::kServerStream,
-     .reads = true,
-     .on_drain = OnDrain::kFinishes},
-    {.service = services::kKv, .name = "Put", .in_session = true},
-    {.service = services::kKv, .name = "DeleteRange", .in_session = true},
-    {.service = services::kKv, .name = "Txn", .in_session = true},
-    {.service = services::kKv, .name = "Compact", .in_session = true},
-    {"etcdserverpb.Watch", "Watch", RpcType::kBidiStream},
-    {.service = services::kLease, .name = "LeaseGrant", .in_session = true},
-    {.service = services::kLease, .name = "LeaseRevoke", .in_session = true},
-    {.service = services::kLease,
-     .name = "LeaseKeepAlive",
-     .type = RpcType::kBidiStream,
-     .urgent = true,
-     .forwarded_when_stalled = true,
-     .on_drain = OnDrain::kFinishesIfShort},
-    {.service = services::kLease, .name = "LeaseTimeToLive", .reads = true},
-    {.service = services::kLease, .name = "LeaseLeases", .reads = true},
-    {.service = services::kCluster, .name = "MemberAdd", .urgent = true},
-    {.service = services::kCluster, .name = "MemberRemove", .urgent = true},
-    {.service = services::kCluster, .name = "MemberUpdate", .urgent = true},
-    {.service = services::kCluster, .name = "MemberList", .reads = true, .urgent = true},
-    {.service = services::kCluster, .name = "MemberPromote", .urgent = true},
-    {.service = services::kMaintenance, .name = "Alarm", .urgent = true},
-    {.service = services::kMaintenance,
-     .name = "Status",
-     .allowed_on_learner = true,
-     .allowed_in_quarantine = true,
-     .urgent = true},
-    {.service = services::kMaintenance, .name = "Defragment", .urgent = true},
-    {services::kMaintenance, "Hash"},
-    {.service = services::kMaintenance, .name = "HashKV", .allowed_in_quarantine = true},
-    {.service = services::kMaintenance,
-     .name = "Snapshot",
-     .type = RpcType::kServerStream,
-     .allowed_on_learner = true,
-     .urgent = true,
-     .allowed_at_start = true,
-     .on_drain = OnDrain::kFinishes},
-    {.service = services::kMaintenance, .name = "MoveLeader", .allowed_in_quarantine = true, .urgent = true},
-    {services::kMaintenance, "Downgrade"},
-    {services::kAuth, "AuthEnable"},
-    {services::kAuth, "AuthDisable"},
-    {services::kAuth, "AuthStatus"},
-    {services::kAuth, "Authenticate"},
-    {services::kAuth, "UserAdd"},
-    {services::kAuth, "UserGet"},
-    {services::kAuth, "UserList"},
-    {services::kAuth, "UserDelete"},
-    {services::kAuth, "UserChangePassword"},
-    {services::kAuth, "UserGrantRole"},
-    {services::kAuth, "UserRevokeRole"},
-    {services::kAuth, "RoleAdd"},
-    {services::kAuth, "RoleGet"},
-    {services::kAuth, "RoleList"},
-    {services::kAuth, "RoleDelete"},
-    {services::kAuth, "RoleGrantPermission"},
-    {services::kAuth, "RoleRevokePermission"},
-    {.service = services::kLock, .name = "Lock", .waits = true, .on_drain = OnDrain::kFinishesIfShort},
-    {services::kLock, "Unlock"},
-    {.service = services::kElection,
-     .name = "Campaign",
-     .waits = true,
-     .on_drain = OnDrain::kFinishesIfShort},
-    {services::kElection, "Proclaim"},
-    {services::kElection, "Leader"},
-    {services::kElection, "Observe", RpcType::kServerStream},
-    {services::kElection, "Resign"},
-    {.service = kHealth,
-     .name = "Check",
-     .allowed_on_learner = true,
-     .allowed_in_quarantine = true,
-     .urgent = true},
-    {.service = kHealth,
-     .name = "Watch",
-     .type = RpcType::kServerStream,
-     .allowed_on_learner = true,
-     .urgent = true,
-     .allowed_at_start = true},
-    {.service = services::kMembers, .name = "Replace", .urgent = true},
-    {.service = services::kMembers, .name = "Resize", .urgent = true},
-    {.service = services::kMembers,
-     .name = "Version",
-     .allowed_on_learner = true,
-     .allowed_in_quarantine = true},
-    {.service = services::kIntegrity,
-     .name = "Digest",
-     .allowed_on_learner = true,
-     .allowed_in_quarantine = true},
-    {services::kSession, "Open"},
-    {.service = services::kSession, .name = "KeepAlive", .urgent = true},
-    {services::kSession, "Close"},
-    {services::kSession, "Pipeline", RpcType::kBidiStream},
-    {.service = services::kDiagnosis,
-     .name = "Diagnose",
-     .allowed_on_learner = true,
-     .allowed_in_quarantine = true,
-     .urgent = true},
-    {.service = services::kDiagnosis,
-     .name = "SlowRequests",
-     .allowed_on_learner = true,
-     .allowed_in_quarantine = true,
-     .urgent = true},
-    {.service = services::kMigration, .name = "Status", .urgent = true, .allowed_at_start = true},
-    {.service = services::kMigration, .name = "Cutover", .urgent = true},
-    {.service = services::kMigration, .name = "Abort", .urgent = true},
-    {.service = services::kHistory, .name = "Resolve", .reads = true},
-    {.service = services::kHistory, .name = "Changes", .reads = true},
-    {.service = services::kSpace, .name = "PrefixSizes", .allowed_on_learner = true, .reads = true},
-    {.service = services::kSpace, .name = "SetQuota"},
-    {.service = services::kSpace, .name = "RemoveQuota"},
-    {.service = services::kSpace, .name = "ListQuotas", .reads = true},
-    {services::kTokens, "Logout"},
-}};
-static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
+const Method* MethodIn(const auto& index, std::string_view key) {
+  const auto found = index.find(key);
+  return found == index.end() ? nullptr : found->second;
+}
 
 }  // namespace
 
-std::string MethodInfo::Path() const { return "/" + std::string(service) + "/" + std::string(name); }
+void MethodTable::Add(Method method) {
+  const std::string_view path = method.path;
+  const std::size_t slash = path.rfind('/');
+  const bool serves_clients = method.unary || method.stream;
+  CAIRN_ASSERT(path.starts_with('/') && slash > 0, "{} is not the path of an RPC", path);
+  CAIRN_ASSERT(serves_clients || (method.peer && method.json.empty()), "{} lacks a handler", path);
+  CAIRN_ASSERT(!method.unary || (!method.stream && method.type == RpcType::kUnary), "{} is no unary call",
+               path);
+  CAIRN_ASSERT(Find(path) == nullptr && FindForPeer(path) == nullptr, "{} has two rows", path);
+  CAIRN_ASSERT(rows_.size() < kMaxMethods, "raise kMaxMethods for {}", path);
+  method.service = path.substr(1, slash - 1);
+  method.name = path.substr(slash + 1);
+  method.index = rows_.size();
 
-const std::array<MethodInfo, kMethods>& Methods() { return kTable; }
-
-std::optional<MethodIndex> FindMethod(std::string_view path) {
-  static auto* const paths = new std::array<std::string, kMethods>;
-  static const auto* const by_path = [] {
-    auto* map = new std::unordered_map<std::string_view, MethodIndex>;
-    for (MethodIndex i = 0; i < kMethods; ++i) map->emplace((*paths)[i] = kTable[i].Path(), i);
-    return map;
-  }();
-  const auto found = by_path->find(path);
-  if (found == by_path->end()) return std::nullopt;
-  return found->second;
+  const Method* const row = &rows_.emplace_back(std::move(method));
+  if (row->peer) by_peer_path_.emplace(path, row);
+  if (!serves_clients) return;
+  of_clients_.push_back(row);
+  by_path_.emplace(path, row);
+  for (const std::string_view route : row->json) {
+    const bool is_new = by_route_.emplace(route, row).second;
+    CAIRN_ASSERT(is_new, "two rows have the route {}", route);
+  }
 }
 
-MethodIndex MethodNamed(std::string_view service, std::string_view name) {
-  const auto found = std::find_if(kTable.begin(), kTable.end(), [&](const MethodInfo& method) {
-    return method.service == service && method.name == name;
-  });
-  CAIRN_ASSERT(found != kTable.end(), "no method {}/{}", service, name);
-  return static_cast<MethodIndex>(found - kTable.begin());
-}
+const Method* MethodTable::Find(std::string_view path) const { return MethodIn(by_path_, path); }
+const Method* MethodTable::FindForPeer(std::string_view path) const { return MethodIn(by_peer_path_, path); }
+const Method* MethodTable::FindJson(std::string_view route) const { return MethodIn(by_route_, route); }
 
 std::string_view RpcTypeName(RpcType type) {
   switch (type) {

@@ -20,4 +20,20 @@ std::string ContentOf(const grpc::ByteBuffer& buffer) {
   return {slice.begin(), slice.end()};
 }
 
+bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message,
+                      std::size_t max_bytes) {
+  if (request.message.Length() <= max_bytes && message.ParseFromString(ContentOf(request.message)))
+    return true;
+  RejectPeer(request, absl::InvalidArgumentError("malformed " + std::string(message.GetTypeName())));
+  return false;
+}
+
+void RespondToPeer(raft::UnaryRequest& request, const google::protobuf::MessageLite& response) {
+  request.respond(grpc::Status::OK, ToByteBuffer(response));
+}
+
+void RejectPeer(raft::UnaryRequest& request, const absl::Status& status) {
+  request.respond(ToGrpcStatus(status), {});
+}
+
 }  // namespace cairn::kv::api

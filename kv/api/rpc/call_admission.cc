@@ -28,7 +28,7 @@ std::chrono::milliseconds StreamGrace(const ApiOptions& options) {
 }
 
 // Whether the local state certainly cannot serve the call. The handlers of the others decide for themselves.
-bool NeedsQuorum(const Backend& backend, const MethodInfo& method, std::string_view request) {
+bool NeedsQuorum(const Backend& backend, const Method& method, std::string_view request) {
   const auto size = static_cast<int>(request.size());
   if (method.name == "Range") {
     etcdserverpb::RangeRequest range;
@@ -57,7 +57,7 @@ bool NeedsQuorum(const Backend& backend, const MethodInfo& method, std::string_v
 StartGate::Clock::duration HoldBeforeRetry(const Backend& backend, const CallContext& call,
                                            StartGate::Clock::time_point now) {
   using Duration = StartGate::Clock::duration;
-  if (Methods()[call.method].type != RpcType::kUnary) return kMinHoldBeforeRetry;
+  if (call.method->type != RpcType::kUnary) return kMinHoldBeforeRetry;
   const auto hold = std::min<Duration>(
       {(call.deadline - now) / 20, (now - backend.started) / 10, backend.options.leader_timeout});
   return std::max<Duration>(hold, kMinHoldBeforeRetry);
@@ -72,7 +72,7 @@ StartGate::Clock::duration HoldBeforeRetry(const Backend& backend, const CallCon
 // watch is never told "no leader" here: after a power cut it has to outlast the members that return first.
 void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_view request,
                       const std::atomic<bool>& cancelled, absl::AnyInvocable<void(absl::Status)> resume) {
-  const MethodInfo& method = Methods()[call.method];
+  const Method& method = *call.method;
   const auto now = StartGate::Clock::now();
   const bool is_go_client = !call.metadata.api_version.empty();
   // A renewal counts once the leader has it, however long this member needs to catch up. Other clients than
@@ -101,8 +101,8 @@ void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_vie
 // A member lacks a leader during every election, and a client that hears so may give up for good. So new and
 // open calls alike are told only when elections have had their time.
 bool LacksRequiredLeader(const Backend& backend, const CallContext& call) {
-  if (!call.metadata.require_leader || WaitsForStart(backend, call.method)) return false;
-  const bool is_final = TakesNoLeaderAsFinal(Methods()[call.method]);
+  if (!call.metadata.require_leader || WaitsForStart(backend, *call.method)) return false;
+  const bool is_final = TakesNoLeaderAsFinal(*call.method);
   return backend.leader_wait.leaderless_time() >=
          (is_final ? StreamGrace(backend.options) : RequestGrace(backend.options));
 }
@@ -112,7 +112,7 @@ namespace {
 using std::chrono::steady_clock;
 
 // `etcdctl endpoint health` and its cairnctl equivalent read the key "health".
-bool IsUrgent(const MethodInfo& method, std::string_view request) {
+bool IsUrgent(const Method& method, std::string_view request) {
   return method.urgent || (request == "\x0a\x06health" && method.name == "Range");
 }
 
@@ -131,13 +131,13 @@ absl::Status CallAdmission::Check() {
   CAIRN_RETURN_IF_ERROR(CheckRole(backend, call_.method));
   CAIRN_RETURN_IF_ERROR(backend.CheckServes(call_.method));
   if (call_.deadline <= steady_clock::now()) return DeadlinePassed();
-  CAIRN_ASSIGN_OR_RETURN(call_.session, call_.metadata.session.SequenceFor(call_.info()));
+  CAIRN_ASSIGN_OR_RETURN(call_.session, call_.metadata.session.SequenceFor(call_.method));
   return absl::OkStatus();
 }
 
 bool CallAdmission::TryEnter() {
   const auto priority =
-      IsUrgent(call_.info(), call_.request.view) ? raft::Priority::kUrgent : raft::Priority::kOrdinary;
+      IsUrgent(call_.method, call_.request.view) ? raft::Priority::kUrgent : raft::Priority::kOrdinary;
   has_slot_ = call_.backend.requests.TryEnter(call_.request_size, priority);
   return has_slot_;
 }

@@ -35,15 +35,15 @@ class CallAdmission {
 // (docs/internals/api.md).
 
 // Whether the call must pass the StartGate first.
-inline bool WaitsForStart(const Backend& backend, MethodIndex index) {
+inline bool WaitsForStart(const Backend& backend, const Method& method) {
   if (backend.start_gate->is_open()) return false;
-  return !Methods()[index].allowed_at_start && !Methods()[index].allowed_in_quarantine;
+  return !method.allowed_at_start && !method.allowed_in_quarantine;
 }
 
 // Rejects a call that a learner does not serve. One that waits for the start is checked after that.
-inline absl::Status CheckRole(const Backend& backend, MethodIndex index) {
+inline absl::Status CheckRole(const Backend& backend, const Method& method) {
   const bool is_allowed =
-      Methods()[index].allowed_on_learner || (backend.IsUnlisted() && WaitsForStart(backend, index));
+      method.allowed_on_learner || (backend.IsUnlisted() && WaitsForStart(backend, method));
   return is_allowed ? absl::OkStatus() : backend.CheckVoter();
 }
 
@@ -52,8 +52,8 @@ void HoldUntilStarted(Backend& backend, const CallContext& call, std::string_vie
                       const std::atomic<bool>& cancelled, absl::AnyInvocable<void(absl::Status)> resume);
 
 // Clients repeat a request or a renewal elsewhere, but give up a watch or their place in a queue.
-inline bool TakesNoLeaderAsFinal(const MethodInfo& method) {
-  return method.waits || method.name == "Watch" || method.name == "Observe";
+inline bool TakesNoLeaderAsFinal(const Method& method) {
+  return method.waits() || method.name == "Watch" || method.name == "Observe";
 }
 
 // Whether the call has asked for a leader, and is to be told that there is none.

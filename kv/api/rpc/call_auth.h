@@ -13,7 +13,7 @@ class CallAuth {
  public:
   explicit CallAuth(const CallState& call) : call_(call) {}
 
-  // Identifies the caller and checks the method's row of the access table. Returns nullopt if this member's
+  // Identifies the caller and checks Method::access. Returns nullopt if this member's
   // auth state may be stale: repeat it after a read barrier.
   std::optional<absl::Status> Authenticate(bool after_barrier) {
     AccessControl::AuthResult result = access().Authenticate(call_.context);
@@ -26,14 +26,13 @@ class CallAuth {
   }
 
   absl::Status Authorize(Requirement requirement) {
-    return access().Check(caller_, RuleFor(call_.method).level, requirement_.emplace(std::move(requirement)));
+    return access().Check(caller_, call_.method.access, requirement_.emplace(std::move(requirement)));
   }
 
   // Repeats a read's check once its response is built, so that it reveals nothing written after a revocation.
   // If a handler should have called Authorize() and did not, all users but root are denied.
   absl::Status Reauthorize() {
-    if (call_.proposed_as_caller ||
-        (RuleFor(call_.method).level != AccessLevel::kPermission && !requirement_))
+    if (call_.proposed_as_caller || (call_.method.access != AccessLevel::kPermission && !requirement_))
       return absl::OkStatus();
     return Authorize(std::move(requirement_).value_or(nullptr));
   }
@@ -42,12 +41,12 @@ class CallAuth {
   void FindAuditedKeys() { audited_keys_ = access().audited_keys().Find(call_.method, call_.request.view); }
   void NoteResponse(Revision revision, const EncodedMessage& body) {
     revision_ = revision;
-    if (!audited_keys_.empty() && call_.info().name == "Txn") succeeded_ = TxnSucceeded(body);
+    if (!audited_keys_.empty() && call_.method.name == "Txn") succeeded_ = TxnSucceeded(body);
   }
 
   void Audit(const absl::Status& status, std::string_view first_key) const {
     const bool lists_alarms =
-        call_.info().name == "Alarm" && !call_.progress.proposed && !auth::IsDenial(status);
+        call_.method.name == "Alarm" && !call_.progress.proposed && !auth::IsDenial(status);
     if (!decided() || lists_alarms) return;
     access().Record(call_.context, caller_,
                     {.result = status,

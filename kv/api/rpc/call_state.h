@@ -18,7 +18,6 @@ namespace cairn::kv::api {
 
 // The data that the stages of a unary call share.
 struct CallState {
-  [[nodiscard]] const MethodInfo& info() const { return Methods()[method]; }
   // Fails if the client has cancelled or its deadline has passed. Any thread, while the call waits.
   [[nodiscard]] absl::Status CheckCancelled() const {
     if (cancelled) return RequestCanceled();
@@ -29,7 +28,7 @@ struct CallState {
   const CallContext& context;
   Bytes request;  // The encoded request, until it is freed.
   const std::size_t request_size = request.view.size();
-  const MethodIndex method = context.method;
+  const Method& method = *context.method;
   const ClientMetadata& metadata = context.metadata;
   const std::chrono::steady_clock::time_point deadline = context.deadline;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();

@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/backend/write.h"
 #include "kv/model/errors.h"
+#include "kv/model/prefix_quota.h"
 #include "kv/model/wire.h"
 #include "kv/telemetry/trace/tracer.h"
 #include "kv/telemetry/usage/size_table.h"
@@ -37,8 +39,8 @@ std::string_view FirstKeyOfTxn(std::string_view txn) {
 }
 
 // Returns a prefix of the first key in an encoded request; empty for methods without keys.
-std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request) {
-  if (method.service != services::kKv && method.name != "Changes" && method.name != "PrefixSizes") return {};
+std::string_view FirstKeyOf(const Method& method, std::string_view request) {
+  if (!method.reports_key) return {};
   return FirstKeyIn(request, method.name == "Txn").substr(0, kMaxListedKeyBytes);
 }
 
@@ -54,15 +56,14 @@ bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration) {
 
 void TraceCall(Backend& backend, const CallContext& context, const CallerIdentity& caller,
                trace::TracedRequest request) {
-  const MethodInfo& info = Methods()[context.method];
+  const Method& info = *context.method;
   request.service = info.service;
   request.method = info.name;
   request.user = caller.principal.user;
   request.reads_keys = info.name == "Range" || info.name == "Txn";
   // Diagnose waits for members that are down, and the status page repeats it. The other two may rewrite the
   // store.
-  if (info.service == services::kDiagnosis || info.name == "Defragment" || info.name == "Compact")
-    request.may_be_slow = false;
+  if (info.monitors || info.name == "Defragment" || info.name == "Compact") request.may_be_slow = false;
   backend.deps.tracer->Record(request, [&] { return context.connection->address; });
 }
 
@@ -72,19 +73,20 @@ CallTelemetry::CallTelemetry(const CallState& call, usage::LoadMeter::Shard& loa
   call.backend.metrics.Received(call.method, call.request_size);
 }
 
-void CallTelemetry::SaveFirstKey() { first_key_ = FirstKeyOf(call_.info(), call_.request.view); }
+void CallTelemetry::SaveFirstKey() { first_key_ = FirstKeyOf(call_.method, call_.request.view); }
 
 std::string_view CallTelemetry::FirstKey() const {
-  return first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.view) : std::string_view(first_key_);
+  return first_key_.empty() ? FirstKeyOf(call_.method, call_.request.view) : std::string_view(first_key_);
 }
 
 void CallTelemetry::RecordLoad(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes,
                                trace::Time now) const {
-  if (call_.info().service == services::kDiagnosis) return;  // `top` would list itself.
+  if (call_.method.monitors) return;  // `top` would list itself.
   if (auth.decided()) connection_->last_user = auth.caller().principal.user;
   const bool rejected = !status.ok() && status == errors::TooManyRequests();
   const std::string_view key = FirstKey();
-  if (auth.decided()) call_.backend.CountForQuota(key, status);
+  if (WritePolicy* const policy = call_.backend.deps.write_policy; policy != nullptr && auth.decided())
+    policy->OnRequest(key, status);
   load_.Add({.user = connection_->last_user, .address = connection_->address, .prefix = usage::PrefixOf(key)},
             {.requests = 1,
              .rejected = rejected ? 1U : 0U,
@@ -103,7 +105,8 @@ void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
   if (auth.decided()) {
     // As in etcd, an applied write counts as a success whatever its result.
     const bool success = status.ok() || (call_.proposed_as_caller && call_.progress.index.has_value());
-    metrics.Served(read_only_txn_ ? RpcMetrics::kReadOnlyTxn : call_.method, success, now - call_.began);
+    metrics.Served(read_only_txn_ ? RpcMetrics::kReadOnlyTxn : call_.method.index, success,
+                   now - call_.began);
   }
   RecordLoad(auth, status, response_bytes, now);
   if (!ShouldTraceCall(call_.backend, now - call_.began)) return;

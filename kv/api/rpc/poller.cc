@@ -114,7 +114,7 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (backend_.limits.streams.is_reclaiming()) NotifyStreams(&StreamObserver::OnStreamsReclaimed);
   ReauthorizeStreams();
   if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||
-      !backend_.CheckHasKeys().ok() || backend_.deps.degradation->rejects_requests())
+      !backend_.CheckOffers(Needs::kKeys).ok() || backend_.deps.degradation->rejects_requests())
     NotifyStreams(&StreamObserver::OnServiceLimited);
   // The delay lets a load balancer see /readyz fail, so that the clients reconnect to another member.
   if (!backend_.deps.degradation->is_degraded()) {

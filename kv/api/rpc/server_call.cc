@@ -25,7 +25,7 @@ CallStream::Handler& ServerCall::Begin(Poller& poller, CallStream& stream, CallC
   return *call;
 }
 
-bool ServerCall::is_stream() const { return Methods()[method_].is_served_as_stream(); }
+bool ServerCall::is_stream() const { return method_.is_served_as_stream(); }
 
 void ServerCall::AdmitStream() {
   began_ = std::chrono::steady_clock::now();
@@ -33,7 +33,7 @@ void ServerCall::AdmitStream() {
   backend().streams.fetch_add(1, std::memory_order_relaxed);
   backend().metrics.Started(method_);
   const std::string_view api_version = context_.metadata.api_version;
-  backend().metrics.CountClient(Methods()[method_].type, IsUtf8(api_version) ? api_version : "");
+  backend().metrics.CountClient(method_.type, IsUtf8(api_version) ? api_version : "");
   if (backend().draining.load(std::memory_order_acquire) && MustEndForDrain())
     return Finish(errors::Stopped());
   if (!IsUtf8(api_version)) return Finish(InvalidClientApiVersion());
@@ -44,7 +44,7 @@ void ServerCall::AdmitStream() {
 }
 
 absl::Status ServerCall::CheckServesStream() {
-  const MethodInfo& method = Methods()[method_];
+  const Method& method = method_;
   if (absl::Status role = CheckRole(backend(), method_); !role.ok())
     return ForGoClient(std::move(role), method, context_.metadata.api_version);
   absl::Status serves = backend().CheckServes(method_);
@@ -68,7 +68,7 @@ void ServerCall::Authenticate(bool after_barrier) {
   caller_ = std::move(admission.caller);
   if (!admission.status.ok()) return Finish(admission.status);
   context_.connection->last_user = caller_.principal.user;
-  stream_share_ = backend().limits.streams.TryTake(holder(), 1, Methods()[method_].priority());
+  stream_share_ = backend().limits.streams.TryTake(holder(), 1, method_.priority());
   backend().limits.streams.ReclaimFor(holder());
   if (stream_share_ == nullptr) return Finish(errors::TooManyRequests());
   StartDriver();
@@ -91,13 +91,13 @@ void ServerCall::OnCompletion() {
 LeaderWait::Limit ServerCall::leader_limit() {
   const auto deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout;
   // OnLeaderLost() ends the calls whose grace is longer than Raft's.
-  const bool waits = !require_leader_ || TakesNoLeaderAsFinal(Methods()[method_]);
+  const bool waits = !require_leader_ || TakesNoLeaderAsFinal(method_);
   return {.deadline = deadline, .wait = waits, .cancelled = &done_, .overload_deadline = deadline};
 }
 
 absl::Status ServerCall::Require(Requirement requirement) {
   requirement_ = std::move(requirement);
-  return backend().access.Check(caller_, RuleFor(method_).level, requirement_);
+  return backend().access.Check(caller_, method_.access, requirement_);
 }
 
 // A stream is recorded with its first response or else its end, and again if a denial ends it.
@@ -111,7 +111,7 @@ void ServerCall::AuditStream(const absl::Status& status) {
 }
 
 bool ServerCall::FinishIfDenied() {
-  const AccessLevel need = RuleFor(method_).level;
+  const AccessLevel need = method_.access;
   if (!is_stream() || (need != AccessLevel::kPermission && need != AccessLevel::kBackup)) return false;
   const absl::Status status = backend().access.Check(caller_, need, requirement_);
   if (!status.ok()) Finish(status);
@@ -139,12 +139,11 @@ void ServerCall::OnMessage(const Bytes& message) {
   const std::size_t limit = backend().options.receive_limit();
   if (is_stream()) backend().metrics.Received(method_, bytes);
   if (bytes > limit) return OnBadMessage(MessageTooLarge(bytes, limit));
-  if (bytes > 0 && is_stream() && Methods()[method_].type != RpcType::kBidiStream) {
-    request_share_ =
-        backend().limits.stream_request_bytes.TryTake(holder(), bytes, Methods()[method_].priority());
+  if (bytes > 0 && is_stream() && method_.type != RpcType::kBidiStream) {
+    request_share_ = backend().limits.stream_request_bytes.TryTake(holder(), bytes, method_.priority());
     if (request_share_ == nullptr) return Finish(errors::TooManyRequests());
   }
-  if (is_stream() && Methods()[method_].type != RpcType::kBidiStream)
+  if (is_stream() && method_.type != RpcType::kBidiStream)
     audited_keys_ = backend().access.audited_keys().Find(method_, message.view);
   driver_->OnRead(message);
   CountLoad({.requests = 1, .received_bytes = bytes});
@@ -243,14 +242,14 @@ void ServerCall::OnLeaderLost() {
 
 void ServerCall::OnServiceLimited() {
   const absl::Status serves = backend().CheckServes(method_);
-  if (serves.ok() || (serves == errors::Stalled() && Methods()[method_].forwarded_when_stalled)) return;
+  if (serves.ok() || (serves == errors::Stalled() && method_.forwarded_when_stalled)) return;
   // Clients take Stalled() to mean that the call had no effect.
   Abort(serves == errors::Stalled() ? errors::Stopped() : serves);
 }
 
 bool ServerCall::MustEndForDrain() {
   constexpr std::chrono::milliseconds kShortStreamTime{500};
-  const OnDrain rule = Methods()[method_].on_drain;
+  const OnDrain rule = method_.on_drain;
   if (rule == OnDrain::kAborts || backend().stopping.load()) return true;
   return rule == OnDrain::kFinishesIfShort && !half_closed_ &&
          std::chrono::steady_clock::now() - began_ >= kShortStreamTime;
@@ -263,7 +262,7 @@ void ServerCall::OnServerStopping() {
 // Only watches are ended: they change nothing, and can resume. Ending another stream could cost its client a
 // lease, or hide the outcome of a write.
 void ServerCall::OnStreamsReclaimed() {
-  if (aborted_ || finish_called_ || done_ || Methods()[method_].service != "etcdserverpb.Watch") return;
+  if (aborted_ || finish_called_ || done_ || method_.service != "etcdserverpb.Watch") return;
   if (!backend().limits.streams.Reclaims(stream_share_)) return;
   backend().limits.streams.CountRejection(holder());
   // A status would wait behind a response that the client may never read.

@@ -40,6 +40,12 @@ class StreamDriver {
   [[nodiscard]] virtual bool TryDetach() { return true; }
 };
 
+// For Method::stream.
+template <class Driver>
+std::unique_ptr<StreamDriver> MakeStream(ServerCall& call) {
+  return std::make_unique<Driver>(call);
+}
+
 // One call, on any transport. It deletes itself once its stream has closed and its driver waits for nothing.
 // A driver may have one Read() and one Write() in flight, and finishes once.
 class ServerCall final : private CallStream::Handler, private Completion, private StreamObserver {
@@ -77,7 +83,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
 
   [[nodiscard]] Poller& poller() { return poller_; }
   [[nodiscard]] Backend& backend() { return poller_.backend(); }
-  [[nodiscard]] MethodIndex method() const { return method_; }
+  [[nodiscard]] const Method& method() const { return method_; }
   [[nodiscard]] const CallContext& context() const { return context_; }
   [[nodiscard]] StreamLoad& load() { return *load_; }  // Streams only.
   [[nodiscard]] raft::Flow flow() const { return load_ ? load_->flow() : raft::Flow(); }
@@ -125,7 +131,7 @@ class ServerCall final : private CallStream::Handler, private Completion, privat
   CallStream& stream_;  // Gone once done_ is set.
   const CallContext context_;
   const MakeDriver make_driver_;
-  const MethodIndex method_ = context_.method;
+  const Method& method_ = *context_.method;
   std::unique_ptr<StreamDriver> driver_;
   std::chrono::steady_clock::time_point began_;
   CallerIdentity caller_;

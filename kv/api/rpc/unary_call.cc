@@ -31,10 +31,10 @@ void RaftSubmitter::OnApplied(absl::StatusOr<std::unique_ptr<raft::ApplyResult>>
 }
 
 Awaitable RaftSubmitter::ReadBarrier() {
-  if (Upstream* const upstream = call_.backend.deps.follow.upstream;
-      upstream != nullptr && HandlingOf(call_.method, MemberPhase::kFollowing) != Handling::kBoth) {
+  if (raft::Group* const own = call_.backend.deps.own_group;
+      own != nullptr && call_.method.needs != Needs::kKeys) {
     call_.backend.leader_wait.Retry(
-        RetryLimit(), [upstream](raft::ReadDone done) { upstream->LocalBarrier(std::move(done)); },
+        RetryLimit(), [own](raft::ReadDone done) { own->ReadBarrier(std::move(done)); },
         raft::ReadDone([this](absl::Status status) { OnConfirmed(std::move(status)); }));
     return waiter_.Wait();
   }
@@ -67,16 +67,16 @@ LeaderWait::Limit RaftSubmitter::RetryLimit() const {
 namespace {
 
 // The frequent calls, which are paced and measure the load.
-bool IsKvCall(const ServerCall& call) { return Methods()[call.method()].service == services::kKv; }
+bool IsKvCall(const ServerCall& call) { return call.method().service == services::kKv; }
 
 CompletionPacer* PacerOf(ServerCall& call) {
   if (!IsKvCall(call)) return nullptr;
-  return Methods()[call.method()].reads ? &call.poller().reads() : &call.poller().writes();
+  return call.method().reads ? &call.poller().reads() : &call.poller().writes();
 }
 
 class UnaryDriver final : public StreamDriver {
  public:
-  UnaryDriver(ServerCall& call, UnaryCall::Handler handler) : call_(call), handler_(handler) {}
+  explicit UnaryDriver(ServerCall& call) : call_(call) {}
   ~UnaryDriver() override {
     if (unary_ && IsKvCall(call_)) call_.poller().KvCallEnded();
   }
@@ -84,7 +84,7 @@ class UnaryDriver final : public StreamDriver {
   void Start() override { call_.Read(); }
   void OnRead(const Bytes& message) override {
     if (IsKvCall(call_)) call_.poller().KvCallBegan();
-    unary_.emplace(call_, handler_, message);
+    unary_.emplace(call_, message);
   }
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
   void OnCancelled() override {
@@ -95,17 +95,17 @@ class UnaryDriver final : public StreamDriver {
 
  private:
   ServerCall& call_;
-  const UnaryCall::Handler handler_;
+
   std::optional<UnaryCall> unary_;
 };
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> UnaryCall::MakeDriver(ServerCall& call, Handler handler) {
-  return std::make_unique<UnaryDriver>(call, handler);
+std::unique_ptr<StreamDriver> UnaryCall::MakeDriver(ServerCall& call) {
+  return std::make_unique<UnaryDriver>(call);
 }
 
-UnaryCall::UnaryCall(ServerCall& call, Handler handler, const Bytes& request)
+UnaryCall::UnaryCall(ServerCall& call, const Bytes& request)
     : state_{.backend = call.backend(),
              .context = call.context(),
              .request = request,
@@ -115,14 +115,14 @@ UnaryCall::UnaryCall(ServerCall& call, Handler handler, const Bytes& request)
       raft_(state_, waiter_, call.poller().raft()),
       telemetry_(state_, call.poller().load()),
       server_call_(call),
-      task_(Run(handler)) {
+      task_(Run()) {
   task_.Start();
 }
 
-Task UnaryCall::Run(Handler handler) {
-  absl::Status status = co_await Serve(handler);
+Task UnaryCall::Run() {
+  absl::Status status = co_await Serve();
   if (!status.ok()) {
-    status = ForGoClient(ToEtcdError(status), state_.info(), state_.metadata.api_version);
+    status = ForGoClient(ToEtcdError(status), state_.method, state_.metadata.api_version);
     SetResponse({});
   }
   CAIRN_ASSERT(!response_.empty() || !status.ok(), "a handler returned OK without a response");
@@ -140,7 +140,7 @@ Task UnaryCall::Run(Handler handler) {
   co_return status;
 }
 
-Task UnaryCall::Serve(Handler handler) {
+Task UnaryCall::Serve() {
   CAIRN_CO_RETURN_IF_ERROR(admission_.Check());
   if (!admission_.TryEnter()) {
     const absl::Status admitted = co_await admission_.WaitForSlot(waiter_);
@@ -164,7 +164,7 @@ Task UnaryCall::Serve(Handler handler) {
   if (!authenticated->ok()) co_return *authenticated;
   state_.flow = telemetry_.connection().FlowOf(caller().principal.user);
 
-  CAIRN_CO_RETURN_IF_ERROR(co_await handler(*this));
+  CAIRN_CO_RETURN_IF_ERROR(co_await state_.method.unary(*this));
   co_return auth_.Reauthorize();
 }
 

@@ -50,15 +50,12 @@ enum class ProposeAs : std::uint8_t {
 // call's poller, so a call needs no lock.
 class UnaryCall {
  public:
-  // Returns an error, or the result of Respond(). Must not block.
-  using Handler = Task (*)(UnaryCall& call);
-
-  // A driver that reads the one message of `call`, and serves it with `handler`.
-  static std::unique_ptr<StreamDriver> MakeDriver(ServerCall& call, Handler handler);
+  // A driver that reads the one message of `call`, and serves it with Method::unary.
+  static std::unique_ptr<StreamDriver> MakeDriver(ServerCall& call);
 
   // --- For that driver ---
 
-  UnaryCall(ServerCall& call, Handler handler, const Bytes& request);  // Starts serving.
+  UnaryCall(ServerCall& call, const Bytes& request);  // Starts serving.
   ~UnaryCall() { CAIRN_ASSERT(done(), "a call is destroyed while it waits"); }
   void Cancel() { state_.cancelled = true; }
   [[nodiscard]] bool done() const { return task_.done(); }  // The transport has the response.
@@ -66,7 +63,7 @@ class UnaryCall {
   // --- The request ---
 
   [[nodiscard]] Backend& backend() { return state_.backend; }
-  [[nodiscard]] MethodIndex method() const { return state_.method; }
+  [[nodiscard]] const Method& method() const { return state_.method; }
   [[nodiscard]] const CallerIdentity& caller() const { return auth_.caller(); }
   [[nodiscard]] std::string_view token() const { return state_.metadata.token; }
   [[nodiscard]] Holder holder() const { return state_.context.connection->HolderOf(caller().principal.user); }
@@ -118,8 +115,8 @@ class UnaryCall {
   absl::Status Respond(const google::protobuf::MessageLite& response);  // Adds no header.
 
  private:
-  Task Run(Handler handler);
-  Task Serve(Handler handler);
+  Task Run();
+  Task Serve();
   [[nodiscard]] Payload CommandOf(CommandKind kind, std::string_view body, WallTime now) const;
   [[nodiscard]] std::size_t MaxCommandBytes() const;
   void SetResponse(EncodedMessage response);

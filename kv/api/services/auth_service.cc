@@ -11,6 +11,7 @@
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/internal_request.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/services.h"
 #include "kv/auth/change.h"
 #include "kv/auth/password.h"
 #include "kv/auth/password_queue.h"
@@ -59,8 +60,6 @@ Task Replicate(UnaryCall& call, AuthChange change, const std::string* password =
   CAIRN_CO_RETURN_IF_ERROR(co_await applied);
   co_return call.Respond(call.result());
 }
-
-}  // namespace
 
 Task ServeAuthEnable(UnaryCall& call) {
   CAIRN_RETURN_IF_ERROR(call.Parse<etcdserverpb::AuthEnableRequest>().status());
@@ -133,10 +132,13 @@ Task ServeRoleRevokePermission(UnaryCall& call) {
   return Replicate(call, std::move(change));
 }
 
-namespace {
-
 using etcdserverpb::AuthenticateRequest;
 using etcdserverpb::AuthenticateResponse;
+
+// A cluster that has never had a user reports "not enabled" even without a quorum; clients ask on connect.
+bool HasNoAuthAndNoLeader(const Backend& backend) {
+  return !backend.HasUsedAuth() && !backend.deps.group.has_leader();
+}
 
 // Ignored while auth is disabled, and invalid afterwards, which makes the client log in.
 constexpr const char* kTokenWithoutAuth = "auth-is-disabled";
@@ -201,15 +203,6 @@ Task IssueToken(UnaryCall& call, const Principal& principal, std::string_view pa
   co_return RespondWithToken(call, auth::Tokens::SimpleToken(token, logged_in.index()));
 }
 
-}  // namespace
-
-Task ServeVerifiedLogin(UnaryCall& call) {
-  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());
-  const Principal principal{.user = request->name(),
-                            .login_revision = call.backend().access.state()->revision};
-  co_return co_await IssueToken(call, principal, /*password_hash=*/{});
-}
-
 Task ServeAuthenticate(UnaryCall& call) {
   if (HasNoAuthAndNoLeader(call.backend())) co_return RespondAsDisabled(call);
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());
@@ -243,8 +236,6 @@ Task ServeLogout(UnaryCall& call) {
   }
   co_return call.Respond(ResultOf(response, call.backend().deps.reader.current_revision()));
 }
-
-namespace {
 
 template <class Request>
 Task ReadAuthState(UnaryCall& call, absl::Status (*read)(UnaryCall&, const Request&, const auth::State&)) {
@@ -311,8 +302,6 @@ absl::Status ListRoles(UnaryCall& call, const etcdserverpb::AuthRoleListRequest&
   return RespondWithHeader(call, response);
 }
 
-}  // namespace
-
 Task ServeAuthStatus(UnaryCall& call) {
   if (HasNoAuthAndNoLeader(call.backend())) return GetStatus(call, {}, {});
   return ReadAuthState(call, &GetStatus);
@@ -322,5 +311,60 @@ Task ServeUserGet(UnaryCall& call) { return ReadAuthState(call, &GetUser); }
 Task ServeUserList(UnaryCall& call) { return ReadAuthState(call, &ListUsers); }
 Task ServeRoleGet(UnaryCall& call) { return ReadAuthState(call, &GetRole); }
 Task ServeRoleList(UnaryCall& call) { return ReadAuthState(call, &ListRoles); }
+
+}  // namespace
+
+Task ServeVerifiedLogin(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());
+  const Principal principal{.user = request->name(),
+                            .login_revision = call.backend().access.state()->revision};
+  co_return co_await IssueToken(call, principal, /*password_hash=*/{});
+}
+
+void AddAuthMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  const auto change = [&](const char* path, const char* route, Task (*serve)(UnaryCall&),
+                          bool hashes = false) {
+    methods.Add({.path = path,
+                 .access = kRoot,
+                 .needs = kData,
+                 .json = {route},
+                 .audited = true,
+                 .slow = hashes,
+                 .unary = serve});
+  };
+  const auto read = [&](const char* path, AccessLevel access, const char* route, Task (*serve)(UnaryCall&)) {
+    methods.Add({.path = path, .access = access, .needs = kData, .json = {route}, .unary = serve});
+  };
+  change("/etcdserverpb.Auth/AuthEnable", "auth/enable", ServeAuthEnable);
+  change("/etcdserverpb.Auth/AuthDisable", "auth/disable", ServeAuthDisable);
+  change("/etcdserverpb.Auth/UserAdd", "auth/user/add", ServeUserAdd, /*hashes=*/true);
+  change("/etcdserverpb.Auth/UserDelete", "auth/user/delete", ServeUserDelete);
+  change("/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", ServeUserChangePassword,
+         /*hashes=*/true);
+  change("/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", ServeUserGrantRole);
+  change("/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", ServeUserRevokeRole);
+  change("/etcdserverpb.Auth/RoleAdd", "auth/role/add", ServeRoleAdd);
+  change("/etcdserverpb.Auth/RoleDelete", "auth/role/delete", ServeRoleDelete);
+  change("/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", ServeRoleGrantPermission);
+  change("/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", ServeRoleRevokePermission);
+  read("/etcdserverpb.Auth/AuthStatus", kNothing, "auth/status", ServeAuthStatus);
+  read("/etcdserverpb.Auth/UserGet", kPermission, "auth/user/get", ServeUserGet);
+  read("/etcdserverpb.Auth/UserList", kRoot, "auth/user/list", ServeUserList);
+  read("/etcdserverpb.Auth/RoleGet", kPermission, "auth/role/get", ServeRoleGet);
+  read("/etcdserverpb.Auth/RoleList", kRoot, "auth/role/list", ServeRoleList);
+  methods.Add({.path = "/etcdserverpb.Auth/Authenticate",
+               .access = kNothing,
+               .needs = kClients,
+               .json = {"auth/authenticate"},
+               .slow = true,
+               .unary = ServeAuthenticate});
+  methods.Add({.path = "/cairn.v1.Tokens/Logout",
+               .access = kUser,
+               .needs = kData,
+               .json = {"cairn/logout"},
+               .unary = ServeLogout});
+}
 
 }  // namespace cairn::kv::api

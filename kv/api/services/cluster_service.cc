@@ -13,7 +13,9 @@
 #include "cairn/members.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/services.h"
 #include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
@@ -63,8 +65,9 @@ bool AreValid(const google::protobuf::RepeatedPtrField<std::string>& peer_urls) 
          std::ranges::all_of(peer_urls, [](const std::string& url) { return raft::ParsePeerUrl(url).ok(); });
 }
 
+// Any member accepts a change. The leader makes it, and the response waits until it is applied here.
 template <class Response>
-Task Change(UnaryCall& call, v1::MemberChange change) {
+Task Change(UnaryCall& call, BlockingPool& worker, v1::MemberChange change) {
   if (call.backend().deps.cluster.changes == nullptr) {
     return NotImplemented("changes of membership", "this server has no part in them");
   }
@@ -89,7 +92,7 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
     }
     return ResultOf(response, kNoRevision);
   };
-  return RespondFromWorker(call, call.backend().members_worker, std::move(job));
+  return RespondFromWorker(call, worker, std::move(job));
 }
 
 cairn::v1::ResizeResponse DescribeSize(Members members) {
@@ -108,47 +111,39 @@ cairn::v1::ResizeResponse DescribeSize(Members members) {
   return response;
 }
 
-}  // namespace
-
-etcdserverpb::MemberListResponse ListMembers(const Backend& backend) {
-  auto response = BuildMemberList<etcdserverpb::MemberListResponse>(*backend.deps.members());
-  FillHeader(backend, kNoRevision, response);
-  return response;
-}
-
 Task ServeMemberList(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MemberListRequest>());
   if (request->linearizable()) CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   co_return RespondWithMembers<etcdserverpb::MemberListResponse>(call);
 }
 
-Task ServeMemberAdd(UnaryCall& call) {
+Task ServeMemberAdd(UnaryCall& call, BlockingPool& worker) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<MemberAddRequest>());
   if (!AreValid(request->peerurls())) return errors::MemberUrlsInvalid();
   v1::MemberChange change;
   *change.mutable_add() = *request;
-  return Change<etcdserverpb::MemberAddResponse>(call, std::move(change));
+  return Change<etcdserverpb::MemberAddResponse>(call, worker, std::move(change));
 }
 
-Task ServeMemberRemove(UnaryCall& call) {
+Task ServeMemberRemove(UnaryCall& call, BlockingPool& worker) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MemberRemoveRequest>());
   v1::MemberChange change;
   *change.mutable_remove() = *request;
-  return Change<etcdserverpb::MemberRemoveResponse>(call, std::move(change));
+  return Change<etcdserverpb::MemberRemoveResponse>(call, worker, std::move(change));
 }
 
-Task ServeMemberPromote(UnaryCall& call) {
+Task ServeMemberPromote(UnaryCall& call, BlockingPool& worker) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MemberPromoteRequest>());
   v1::MemberChange change;
   *change.mutable_promote() = *request;
-  return Change<etcdserverpb::MemberPromoteResponse>(call, std::move(change));
+  return Change<etcdserverpb::MemberPromoteResponse>(call, worker, std::move(change));
 }
 
-Task ServeMemberReplace(UnaryCall& call) {
+Task ServeMemberReplace(UnaryCall& call, BlockingPool& worker) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::ReplaceRequest>());
   v1::MemberChange change;
   *change.mutable_replace() = *request;
-  return Change<cairn::v1::ReplaceResponse>(call, std::move(change));
+  return Change<cairn::v1::ReplaceResponse>(call, worker, std::move(change));
 }
 
 Task ServeResize(UnaryCall& call) {
@@ -186,6 +181,22 @@ Task ServeMemberUpdate(UnaryCall& call) {
   co_return RespondWithMembers<etcdserverpb::MemberUpdateResponse>(call);
 }
 
+absl::StatusOr<etcdserverpb::MemberListResponse> ListMembersForPeer(
+    const Backend& backend, const etcdserverpb::MemberListRequest& /*request*/) {
+  if (backend.IsLearner()) return errors::NotSupportedForLearner();
+  return ListMembers(backend);
+}
+
+Task ServeVersion(UnaryCall& call) { return call.Respond(DescribeVersion(call.backend())); }
+
+}  // namespace
+
+etcdserverpb::MemberListResponse ListMembers(const Backend& backend) {
+  auto response = BuildMemberList<etcdserverpb::MemberListResponse>(*backend.deps.members());
+  FillHeader(backend, kNoRevision, response);
+  return response;
+}
+
 cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
   cairn::v1::VersionResponse response;
   FillHeader(backend, kNoRevision, response);
@@ -196,6 +207,74 @@ cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
   return response;
 }
 
-Task ServeVersion(UnaryCall& call) { return call.Respond(DescribeVersion(call.backend())); }
+void AddClusterMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  // One thread makes the changes one after the other.
+  const auto in_turn = [worker =
+                            std::make_shared<BlockingPool>(16)](Task (*serve)(UnaryCall&, BlockingPool&)) {
+    return [worker, serve](UnaryCall& call) { return serve(call, *worker); };
+  };
+  methods.Add({.path = "/etcdserverpb.Cluster/MemberAdd",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"cluster/member/add"},
+               .audited = true,
+               .urgent = true,
+               .unary = in_turn(ServeMemberAdd)});
+  methods.Add({.path = "/etcdserverpb.Cluster/MemberRemove",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"cluster/member/remove"},
+               .audited = true,
+               .urgent = true,
+               .unary = in_turn(ServeMemberRemove)});
+  methods.Add({.path = "/etcdserverpb.Cluster/MemberPromote",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"cluster/member/promote"},
+               .audited = true,
+               .urgent = true,
+               .unary = in_turn(ServeMemberPromote)});
+  methods.Add({.path = "/etcdserverpb.Cluster/MemberUpdate",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"cluster/member/update"},
+               .audited = true,
+               .urgent = true,
+               .unary = ServeMemberUpdate});
+  // Old clients send this to the peer port.
+  methods.Add({.path = "/etcdserverpb.Cluster/MemberList",
+               .access = kUser,
+               .needs = kNone,
+               .json = {"cluster/member/list"},
+               .reads = true,
+               .urgent = true,
+               .unary = ServeMemberList,
+               .peer = RespondAtOnce<etcdserverpb::MemberListRequest>(ListMembersForPeer)});
+  methods.Add({.path = "/cairn.v1.Members/Replace",
+               .access = kRoot,
+               .needs = kData,
+               .audited = true,
+               .urgent = true,
+               .slow = true,
+               .unary = in_turn(ServeMemberReplace)});
+  methods.Add({.path = "/cairn.v1.Members/Resize",
+               .access = kRoot,
+               .audited = true,
+               .urgent = true,
+               .slow = true,
+               .unary = ServeResize});
+  methods.Add(
+      {.path = "/cairn.v1.Members/Version",
+       .access = kNothing,
+       .needs = kNone,
+       .allowed_on_learner = true,
+       .allowed_in_quarantine = true,
+       .slow = true,
+       .unary = ServeVersion,
+       .peer = RespondAtOnce<cairn::v1::VersionRequest>(
+           [](const Backend& backend, const auto& /*request*/) { return DescribeVersion(backend); })});
+}
 
 }  // namespace cairn::kv::api

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "kv/api/protocol/errors.h"
-#include "kv/apply/space_cost.h"
 #include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
@@ -32,10 +31,10 @@ class DeletionPricer {
  public:
   DeletionPricer(Reader& reader, const ReadLimits& limits) : reader_(reader), limits_(limits) {}
 
-  absl::StatusOr<std::uint64_t> Of(const DiskDemand& demand) {
-    if (demand.deletion != nullptr) return Of(*demand.deletion);
-    if (demand.txn != nullptr) return Of(*demand.txn);
-    return demand.revoked == LeaseId{} ? 0 : Read(demand.revoked);
+  absl::StatusOr<std::uint64_t> Of(const Write& write) {
+    if (write.deletion != nullptr) return Of(*write.deletion);
+    if (write.txn != nullptr) return Of(*write.txn);
+    return write.revoked == LeaseId{} ? 0 : Read(write.revoked);
   }
   // The most expensive range or lease so far.
   [[nodiscard]] const std::optional<DeletedKeys>& largest() const { return largest_; }
@@ -81,12 +80,12 @@ class DeletionPricer {
 };
 
 // The applier denies such a request without writing anything, and its sender must learn nothing of the keys.
-bool WillBeDenied(const Backend& backend, const CallerIdentity& caller, const DiskDemand& demand) {
+bool WillBeDenied(const Backend& backend, const CallerIdentity& caller, const Write& write) {
   const auto is_allowed = [&](const auth::Rights& rights) {
     std::vector<LeaseId> leases;
-    if (demand.deletion != nullptr) return rights.Allows(*demand.deletion);
-    if (demand.txn != nullptr) return rights.Allows(*demand.txn, leases);
-    return backend.access.AllowsLease(rights, auth::Access::kWrite, demand.revoked).value_or(true);
+    if (write.deletion != nullptr) return rights.Allows(*write.deletion);
+    if (write.txn != nullptr) return rights.Allows(*write.txn, leases);
+    return backend.access.AllowsLease(rights, auth::Access::kWrite, write.revoked).value_or(true);
   };
   return absl::IsPermissionDenied(backend.access.Check(caller, AccessLevel::kPermission, is_allowed));
 }
@@ -164,7 +163,7 @@ class ClaimWait {
 
 // The keys are priced again when the budget has fallen below their price, because the request that took the
 // space may have deleted the same ones.
-absl::Status AwaitDeletions(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
+absl::Status AwaitDeletions(Backend& backend, const CallerIdentity& caller, const Write& write,
                             const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim) {
   SpaceAccount& account = *backend.deps.space_account;
   const ClaimWait wait(backend, cancelled);
@@ -177,10 +176,10 @@ absl::Status AwaitDeletions(Backend& backend, const CallerIdentity& caller, cons
     } else {
       const std::uint64_t budget = account.deletion_budget();
       if (!price || *price > budget) {
-        if (budget == SpaceAccount::kUnlimited || WillBeDenied(backend, caller, demand))
+        if (budget == SpaceAccount::kUnlimited || WillBeDenied(backend, caller, write))
           return absl::OkStatus();
         DeletionPricer pricer(backend.deps.reader, {.max_bytes = budget, .cancelled = &cancelled});
-        CAIRN_ASSIGN_OR_RETURN(price, pricer.Of(demand));
+        CAIRN_ASSIGN_OR_RETURN(price, pricer.Of(write));
         if (*price > budget) return DoesNotFit(backend, caller, pricer.largest(), budget);
       }
       is_claimed = account.TryClaimDeletions(*price, SpaceAccount::Report::kIfNeeded, claim);
@@ -190,33 +189,27 @@ absl::Status AwaitDeletions(Backend& backend, const CallerIdentity& caller, cons
   }
 }
 
-bool MayDelete(const DiskDemand& demand) {
-  return demand.deletion != nullptr || demand.txn != nullptr || demand.revoked != LeaseId{};
+bool MayDelete(const Write& write) {
+  return write.deletion != nullptr || write.txn != nullptr || write.revoked != LeaseId{};
 }
 
 }  // namespace
 
-DiskDemand DemandOf(const etcdserverpb::RequestOp& op) {
-  if (op.has_request_put()) return {.put_cost = CostOf(op.request_put())};
-  if (op.has_request_txn()) return {.put_cost = CostOf(op.request_txn()), .txn = &op.request_txn()};
-  return {.deletion = &op.request_delete_range()};
-}
-
-bool DisksAreTooLow(const Backend& backend, const DiskDemand& demand) {
-  if (demand.put_cost == 0) return false;
+bool DisksAreTooLow(const Backend& backend, const Write& write) {
+  if (write.put_cost == 0) return false;
   const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
   return !alarms->low_on_disk.empty() && alarms->DisksAreLow(backend.deps.members()->config);
 }
 
-bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount::Claim& claim) {
-  if (DisksAreTooLow(backend, demand)) return false;
+bool TryClaimDiskSpace(Backend& backend, const Write& write, SpaceAccount::Claim& claim) {
+  if (DisksAreTooLow(backend, write)) return false;
   SpaceAccount* const account = backend.deps.space_account;
   if (account == nullptr) return true;
-  if (!account->TryClaimPuts(demand.put_cost, claim)) return false;
+  if (!account->TryClaimPuts(write.put_cost, claim)) return false;
   const std::uint64_t budget = account->deletion_budget();
-  if (budget == SpaceAccount::kUnlimited || !MayDelete(demand)) return true;
+  if (budget == SpaceAccount::kUnlimited || !MayDelete(write)) return true;
   const ReadLimits limits{.max_bytes = budget, .max_keys = kKeysPricedOnAPoller, .in_memory = true};
-  const absl::StatusOr<std::uint64_t> price = DeletionPricer(backend.deps.reader, limits).Of(demand);
+  const absl::StatusOr<std::uint64_t> price = DeletionPricer(backend.deps.reader, limits).Of(write);
   if (price.ok() && *price <= budget &&
       account->TryClaimDeletions(*price, SpaceAccount::Report::kNever, claim))
     return true;
@@ -224,13 +217,13 @@ bool TryClaimDiskSpace(Backend& backend, const DiskDemand& demand, SpaceAccount:
   return false;
 }
 
-absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const DiskDemand& demand,
+absl::Status AwaitDiskSpace(Backend& backend, const CallerIdentity& caller, const Write& write,
                             const std::atomic<bool>& cancelled, SpaceAccount::Claim& claim) {
-  if (DisksAreTooLow(backend, demand)) return errors::NoSpace();
+  if (DisksAreTooLow(backend, write)) return errors::NoSpace();
   if (backend.deps.space_account == nullptr) return absl::OkStatus();
-  if (MayDelete(demand)) CAIRN_RETURN_IF_ERROR(AwaitDeletions(backend, caller, demand, cancelled, claim));
+  if (MayDelete(write)) CAIRN_RETURN_IF_ERROR(AwaitDeletions(backend, caller, write, cancelled, claim));
   const ClaimWait wait(backend, cancelled);
-  while (!backend.deps.space_account->TryClaimPuts(demand.put_cost, claim))
+  while (!backend.deps.space_account->TryClaimPuts(write.put_cost, claim))
     CAIRN_RETURN_IF_ERROR(wait.Pause());
   return absl::OkStatus();
 }

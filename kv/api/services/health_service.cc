@@ -1,7 +1,8 @@
-#include "kv/api/services/health_service.h"
-
+// grpc.health.v1 reports whether this process serves. Unlike /readyz, it ignores the quorum.
 #include "health/health.pb.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/unary_call.h"
+#include "kv/api/services/services.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -38,8 +39,6 @@ class HealthWatch final : public StreamDriver {
   ServerCall& call_;
 };
 
-}  // namespace
-
 Task ServeHealthCheck(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<HealthCheckRequest>());
   if (!request->service().empty()) return absl::NotFoundError("unknown service");
@@ -50,8 +49,26 @@ Task ServeHealthCheck(UnaryCall& call) {
   return call.Respond(response);
 }
 
-std::unique_ptr<StreamDriver> MakeHealthWatch(ServerCall& call) {
-  return std::make_unique<HealthWatch>(call);
+}  // namespace
+
+void AddHealthMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/grpc.health.v1.Health/Check",
+               .access = kNothing,
+               .needs = kNone,
+               .urgent = true,
+               .allowed_on_learner = true,
+               .allowed_in_quarantine = true,
+               .unary = ServeHealthCheck});
+  methods.Add({.path = "/grpc.health.v1.Health/Watch",
+               .access = kNothing,
+               .needs = kData,
+               .type = RpcType::kServerStream,
+               .urgent = true,
+               .allowed_on_learner = true,
+               .allowed_at_start = true,
+               .stream = MakeStream<HealthWatch>});
 }
 
 }  // namespace cairn::kv::api

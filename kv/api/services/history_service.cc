@@ -1,10 +1,11 @@
-#include "kv/api/services/history_service.h"
-
+// cairn.v1.History: the revision of a moment, and the changes of a range with their times and users.
 #include <algorithm>
 
 #include "cairn/history.pb.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/hidden_history.h"
 #include "kv/api/services/results.h"
+#include "kv/api/services/services.h"
 #include "kv/model/errors.h"
 #include "kv/store/stamps/resolve_time.h"
 #include "raft/base/status.h"
@@ -116,8 +117,6 @@ absl::StatusOr<KvResult> ReadChangesPage(Reader& reader, const ChangesRequest& r
   return ResultOf(page, current);
 }
 
-}  // namespace
-
 Task ServeResolve(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<ResolveRequest>());
   CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
@@ -145,6 +144,31 @@ Task ServeChanges(UnaryCall& call) {
     return ReadChangesPage(backend.deps.reader, *request, hidden);
   };
   co_return co_await RespondFromWorker(call, call.backend().range_worker, read);
+}
+
+}  // namespace
+
+void AddHistoryMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/cairn.v1.History/Resolve",
+               .access = kUser,
+               .needs = kKeys,
+               .json = {"cairn/history/resolve"},
+               .reads = true,
+               .slow = true,
+               .unary = ServeResolve});
+  methods.Add({.path = "/cairn.v1.History/Changes",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"cairn/history/changes"},
+               .keys = KeysIn<ChangesRequest>([](const auto& r, KeyFinder& keys) {
+                 keys.AddRange("history", r.key(), r.range_end(), r.first_revision());
+               }),
+               .reads = true,
+               .slow = true,
+               .reports_key = true,
+               .unary = ServeChanges});
 }
 
 }  // namespace cairn::kv::api

@@ -1,5 +1,4 @@
-#include "kv/api/services/kv_service.h"
-
+// etcdserverpb.KV: requests are checked, then replicated as the client encoded them, or read.
 #include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
@@ -14,36 +13,18 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/hidden_history.h"
 #include "kv/api/services/results.h"
-#include "kv/api/services/sizes/prefix_quota_precheck.h"
-#include "kv/api/services/space_check.h"
+#include "kv/api/services/services.h"
+#include "kv/api/services/write_path.h"
 #include "kv/apply/kv_result.h"
-#include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
 namespace {
-
-// There is no notification for freed disk space.
-constexpr std::chrono::milliseconds kSpacePollInterval{20};
-
-// While a call waits here, unread responses are cancelled within large_response_deadline.
-absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& cancelled, absl::FunctionRef<bool()> ready,
-                        const absl::Status& on_timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + backend.options.large_response_deadline +
-                        backend.options.leader_timeout;
-  while (!ready()) {
-    if (backend.stopping.load()) return errors::Stopped();
-    if (cancelled) return RequestCanceled();
-    if (std::chrono::steady_clock::now() >= deadline) return on_timeout;
-    backend.response_memory.files().CountShortage();
-    std::this_thread::sleep_for(kSpacePollInterval);
-  }
-  return absl::OkStatus();
-}
 
 // Retries `read`, as other responses free space, until its result has an OK status. Returns that status if
 // there are no other responses or they do not drain.
@@ -60,15 +41,8 @@ absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomi
     const std::uint64_t others = std::max<std::uint64_t>(before, used());
     if (others <= negligible) return result.status;
     CAIRN_RETURN_IF_ERROR(
-        AwaitSpace(backend, cancelled, [&] { return used() + negligible <= others; }, result.status));
+        AwaitResponseSpace(backend, cancelled, [&] { return used() + negligible <= others; }, result.status));
   }
-}
-
-// Waits until a large response can be started; "too many requests" on timeout.
-absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& cancelled) {
-  return AwaitSpace(
-      backend, cancelled, [&backend] { return backend.response_memory.HasSpace(); },
-      errors::TooManyRequests());
 }
 
 using etcdserverpb::CompactionRequest;
@@ -160,29 +134,6 @@ Task ReadTxn(UnaryCall& call, const TxnRequest& request) {
   return RespondWithRead(call, request, response, backend.range_worker);
 }
 
-// A write's response cannot be rejected once it is applied, so a write whose response may be large waits for
-// budget first.
-bool MayHaveLargeResponse(
-    const etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursion): CheckTxn() bounds it.
-  const auto large = [](const etcdserverpb::RequestOp& op) {  // NOLINT(misc-no-recursion)
-    return op.has_request_range() || op.request_put().prev_kv() || op.request_delete_range().prev_kv() ||
-           (op.has_request_txn() && MayHaveLargeResponse(op.request_txn()));
-  };
-  return std::any_of(txn.success().begin(), txn.success().end(), large) ||
-         std::any_of(txn.failure().begin(), txn.failure().end(), large);
-}
-
-Task WaitForResponseBudget(UnaryCall& call) {
-  if (call.backend().response_memory.HasSpace()) co_return absl::OkStatus();
-  const auto wait = [&call](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_RETURN_IF_ERROR(AwaitResponseSpace(backend, call.cancelled()));
-    return KvResult();
-  };
-  co_return co_await call.RunOn(call.backend().write_space_worker, wait);
-}
-
-}  // namespace
-
 Task ServeRange(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<RangeRequest>());
   CAIRN_CO_RETURN_IF_ERROR(CheckRange(*request));
@@ -199,44 +150,32 @@ Task ServeRange(UnaryCall& call) {
 
 // The permission to write is checked when the command is applied (kv/apply/authorize.cc).
 Task ServePut(UnaryCall& call) {
-  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<PutRequest>());
-  CAIRN_CO_RETURN_IF_ERROR(CheckPut(*request));
-  if (ShouldPrecheck(call, CostOf(*request)))
-    CAIRN_CO_RETURN_IF_ERROR(co_await PrecheckPrefixQuotas(call, *request));
-  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
-  if (request->prev_kv()) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kPut));  // Frees `request`.
-  NoteWriteResult(call.result().status);
-  co_return call.Respond(call.result());
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<PutRequest>());
+  CAIRN_RETURN_IF_ERROR(CheckPut(*request));
+  return ServeWrite(call, Write::Of(*request));
 }
 
 Task ServeDeleteRange(UnaryCall& call) {
-  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<DeleteRangeRequest>());
-  CAIRN_CO_RETURN_IF_ERROR(CheckDeleteRange(*request));
-  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
-  if (request->prev_kv()) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kDeleteRange));
-  co_return call.Respond(call.result());
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<DeleteRangeRequest>());
+  CAIRN_RETURN_IF_ERROR(CheckDeleteRange(*request));
+  return ServeWrite(call, Write::Of(*request));
+}
+
+// It is not replicated: like a Range, it waits for a read barrier.
+Task ServeReadOnlyTxn(UnaryCall& call, const TxnRequest& request) {
+  call.MarkReadOnlyTxn();
+  const bool local = IsSerializable(request) && !call.backend().IsUninitialized();
+  const Awaitable turn = local ? call.waiter().Yield() : call.ReadBarrier();
+  CAIRN_CO_RETURN_IF_ERROR(co_await turn);
+  co_return co_await ReadTxn(call, request);
 }
 
 Task ServeTxn(UnaryCall& call) {
-  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<TxnRequest>());
-  CAIRN_CO_RETURN_IF_ERROR(CheckTxn(*request, call.backend().options.max_txn_ops));
-  if (IsReadOnly(*request)) {
-    call.MarkReadOnlyTxn();
-    const bool local = IsSerializable(*request) && !call.backend().IsUninitialized();
-    const Awaitable turn = local ? call.waiter().Yield() : call.ReadBarrier();
-    CAIRN_CO_RETURN_IF_ERROR(co_await turn);
-    co_return co_await ReadTxn(call, *request);
-  }
-  CAIRN_CO_RETURN_IF_ERROR(CheckVisible(call.backend(), call.caller(), *request));
-  if (ShouldPrecheck(call, CostOf(*request)))
-    CAIRN_CO_RETURN_IF_ERROR(co_await PrecheckPrefixQuotas(call, *request));
-  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
-  if (MayHaveLargeResponse(*request)) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn));
-  NoteWriteResult(call.result().status);
-  co_return call.Respond(call.result());
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<TxnRequest>());
+  CAIRN_RETURN_IF_ERROR(CheckTxn(*request, call.backend().options.max_txn_ops));
+  if (IsReadOnly(*request)) return ServeReadOnlyTxn(call, *request);
+  CAIRN_RETURN_IF_ERROR(CheckVisible(call.backend(), call.caller(), *request));
+  return ServeWrite(call, Write::Of(*request));
 }
 
 Task ServeCompact(UnaryCall& call) {
@@ -253,6 +192,53 @@ Task ServeCompact(UnaryCall& call) {
                                   [&call](absl::Status status) { call.waiter().Wake(std::move(status)); });
   CAIRN_CO_RETURN_IF_ERROR(co_await call.waiter().Wait());
   co_return call.Respond(deps.reader.current_revision(), {});
+}
+
+}  // namespace
+
+void AddKvMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/etcdserverpb.KV/Range",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"kv/range"},
+               .keys = KeysIn<RangeRequest>(),
+               .reads = true,
+               .allowed_on_learner = true,
+               .reports_key = true,
+               .unary = ServeRange});
+  methods.Add({.path = "/etcdserverpb.KV/Put",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"kv/put"},
+               .keys = KeysIn<PutRequest>(),
+               .in_session = true,
+               .reports_key = true,
+               .unary = ServePut});
+  methods.Add({.path = "/etcdserverpb.KV/DeleteRange",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"kv/deleterange"},
+               .keys = KeysIn<DeleteRangeRequest>(),
+               .in_session = true,
+               .reports_key = true,
+               .unary = ServeDeleteRange});
+  methods.Add({.path = "/etcdserverpb.KV/Txn",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"kv/txn"},
+               .keys = KeysIn<TxnRequest>(),
+               .in_session = true,
+               .reports_key = true,
+               .unary = ServeTxn});
+  methods.Add({.path = "/etcdserverpb.KV/Compact",
+               .access = kRoot,
+               .needs = kKeys,
+               .json = {"kv/compaction"},
+               .audited = true,
+               .in_session = true,
+               .unary = ServeCompact});
 }
 
 }  // namespace cairn::kv::api

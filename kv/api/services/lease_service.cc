@@ -12,8 +12,8 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/services/results.h"
-#include "kv/api/services/sizes/prefix_quota_precheck.h"
-#include "kv/api/services/space_check.h"
+#include "kv/api/services/services.h"
+#include "kv/api/services/write_path.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
 #include "kv/lease/slack.h"
@@ -129,21 +129,14 @@ Task FindTimeLeft(UnaryCall& call, LeaseId id, LeasePromise& left) {
   co_return absl::OkStatus();
 }
 
-}  // namespace
-
-LeaseId RandomLeaseId() {
-  thread_local std::mt19937_64 generator{std::random_device{}()};
-  return LeaseId{
-      std::uniform_int_distribution<std::int64_t>(1, std::numeric_limits<std::int64_t>::max())(generator)};
-}
-
 Task ServeLeaseGrant(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseGrantRequest>());
   if (request->ttl() > kMaxLeaseTtlSeconds) co_return errors::LeaseTtlTooLarge();
-  CAIRN_CO_RETURN_IF_ERROR(CheckTenantLeases(call));
+  const Write grant{.kind = CommandKind::kLeaseGrant, .put_cost = kLeaseCost};
+  CAIRN_CO_RETURN_IF_ERROR(co_await CheckPolicy(call, grant));
   if (!call.backend().limits.leases.MayAdd(call.holder()))
     co_return TooManyLeases(call.backend().options.max_leases);
-  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, kLeaseCost));
+  CAIRN_CO_RETURN_IF_ERROR(co_await ReserveSpace(call, grant));
   // A collision of a random ID is retried, except in a session, which would replay the stored error.
   const bool may_retry = request->id() == 0 && !call.in_session();
   while (true) {
@@ -155,10 +148,8 @@ Task ServeLeaseGrant(UnaryCall& call) {
 }
 
 Task ServeLeaseRevoke(UnaryCall& call) {
-  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::LeaseRevokeRequest>());
-  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
-  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kLeaseRevoke));
-  co_return call.Respond(call.result());
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::LeaseRevokeRequest>());
+  return ServeWrite(call, {.kind = CommandKind::kLeaseRevoke, .revoked = LeaseId{request->id()}});
 }
 
 Task ServeLeaseTimeToLive(UnaryCall& call) {
@@ -197,6 +188,48 @@ Task ServeLeaseLeases(UnaryCall& call) {
     return ResultOf(response, revision);
   };
   return RespondFromWorker(call, call.backend().range_worker, job);
+}
+
+}  // namespace
+
+LeaseId RandomLeaseId() {
+  thread_local std::mt19937_64 generator{std::random_device{}()};
+  return LeaseId{
+      std::uniform_int_distribution<std::int64_t>(1, std::numeric_limits<std::int64_t>::max())(generator)};
+}
+
+void AddLeaseMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/etcdserverpb.Lease/LeaseGrant",
+               .access = kUser,
+               .needs = kKeys,
+               .json = {"lease/grant"},
+               .in_session = true,
+               .unary = ServeLeaseGrant});
+  methods.Add({.path = "/etcdserverpb.Lease/LeaseRevoke",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"lease/revoke", "kv/lease/revoke"},
+               .keys = KeysIn<etcdserverpb::LeaseRevokeRequest>(
+                   [](const auto& r, KeyFinder& keys) { keys.AddLease("delete", r.id()); }),
+               .in_session = true,
+               .unary = ServeLeaseRevoke});
+  methods.Add({.path = "/etcdserverpb.Lease/LeaseTimeToLive",
+               .access = kPermission,
+               .needs = kData,
+               .json = {"lease/timetolive", "kv/lease/timetolive"},
+               .keys = KeysIn<LeaseTimeToLiveRequest>([](const auto& r, KeyFinder& keys) {
+                 if (r.keys()) keys.AddLease("list", r.id());
+               }),
+               .reads = true,
+               .unary = ServeLeaseTimeToLive});
+  methods.Add({.path = "/etcdserverpb.Lease/LeaseLeases",
+               .access = kPermission,
+               .needs = kData,
+               .json = {"lease/leases", "kv/lease/leases"},
+               .reads = true,
+               .unary = ServeLeaseLeases});
 }
 
 }  // namespace cairn::kv::api

@@ -12,8 +12,9 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/api/services/results.h"
-#include "kv/api/services/space_check.h"
+#include "kv/api/services/services.h"
 #include "kv/auth/tokens.h"
 #include "kv/model/errors.h"
 #include "kv/model/etcd_version.h"
@@ -57,43 +58,6 @@ std::uint32_t NonZeroHash(std::uint32_t hash) {
   return hash != 0 ? hash : std::numeric_limits<std::uint32_t>::max();
 }
 
-}  // namespace
-
-etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
-  const raft::GroupStatus raft = backend.deps.group.status();
-  const Reader::Sizes sizes = backend.deps.reader.sizes();
-  etcdserverpb::StatusResponse response;
-  FillHeader(backend, backend.deps.reader.current_revision(), response);
-  response.set_version(std::string(kEtcdVersion));
-  response.set_storageversion(std::string(kEtcdVersion));
-  // Clients divide by dbSize and alert if dbSizeInUse exceeds it.
-  const std::uint64_t allocated = std::max<std::uint64_t>({sizes.allocated, sizes.in_use, 1});
-  response.set_dbsize(static_cast<std::int64_t>(allocated));
-  response.set_dbsizeinuse(static_cast<std::int64_t>(std::max<std::uint64_t>(sizes.in_use, 1)));
-  response.set_dbsizequota(ReportedQuota(backend));
-  response.set_leader(raft.leader ? raft.leader->value() : 0);
-  response.mutable_header()->set_leader_id(response.leader());  // The two agree, even during an election.
-  // The replica learns that an entry is applied only after its response has left.
-  const auto& digest = backend.deps.maintenance.digest;
-  const std::optional<StateDigest> latest = digest ? digest(raft::Index{0}) : std::nullopt;
-  const raft::Index applied = latest ? std::max(raft.applied, latest->index) : raft.applied;
-  response.set_raftindex(std::max(raft.commit, applied).value());
-  response.set_raftterm(raft.term.value());
-  response.set_raftappliedindex(applied.value());
-  response.set_islearner(backend.IsLearner());
-  response.mutable_downgradeinfo();
-  if (!raft.leader) response.add_errors(std::string(MessageOf(errors::NoLeader())));
-  const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
-  for (const Alarm& alarm : alarms->Reported()) response.add_errors(TextOf(alarm));
-  if (backend.deps.corruption_state != nullptr && backend.deps.corruption_state->is_corrupt()) {
-    response.add_errors(backend.deps.corruption_state->finding());
-  }
-  for (const raft::NodeId id : alarms->low_on_disk) {
-    response.add_errors(fmt::format("memberID:{} low on disk space ", id));
-  }
-  return response;
-}
-
 Task ServeStatus(UnaryCall& call) { return call.Respond(DescribeStatus(call.backend())); }
 
 Task ServeAlarm(UnaryCall& call) {
@@ -126,6 +90,7 @@ absl::Status Defragment(Backend& backend) {
   return status;
 }
 
+// It runs online, and only frees space sooner.
 Task ServeDefragment(UnaryCall& call) {
   Backend& backend = call.backend();
   if (!backend.deps.maintenance.defragment) return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
@@ -169,13 +134,9 @@ Task ServeHash(UnaryCall& call) {
   return RespondFromWorker(call, call.backend().history_worker, job);
 }
 
-namespace {
-
 std::uint64_t Blind(std::uint64_t digest) {
   return FromBigEndian(auth::Tokens::DigestOf(BigEndian64(digest)).substr(0, sizeof(digest)));
 }
-
-}  // namespace
 
 Task ServeDigest(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::DigestRequest>());
@@ -215,8 +176,6 @@ Task ServeMoveLeader(UnaryCall& call) {
   co_return absl::IsInvalidArgument(moved) ? errors::BadLeaderTransferee() : errors::NotLeader();
 }
 
-namespace {
-
 // Two or three numbers with dots between them.
 bool IsVersion(std::string_view text) {
   int numbers = 0;
@@ -231,8 +190,7 @@ bool IsVersion(std::string_view text) {
   }
 }
 
-}  // namespace
-
+// Every target is rejected with etcd's error for an invalid version, so there is never a downgrade to cancel.
 Task ServeDowngrade(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::DowngradeRequest>());
   if (request->action() == etcdserverpb::DowngradeRequest::CANCEL) {
@@ -249,6 +207,114 @@ Task ServeDowngrade(UnaryCall& call) {
   return absl::InvalidArgumentError(IsVersion(request->version())
                                         ? "etcdserver: invalid downgrade target version"
                                         : "etcdserver: wrong downgrade target version format");
+}
+
+}  // namespace
+
+std::int64_t ReportedQuota(const Backend& backend) {
+  if (backend.options.quota_bytes > 0) return backend.options.quota_bytes;
+  const std::uint64_t free = backend.deps.maintenance.disk_free ? backend.deps.maintenance.disk_free() : 0;
+  return static_cast<std::int64_t>(backend.deps.reader.sizes().allocated + free);
+}
+
+etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
+  const raft::GroupStatus raft = backend.deps.group.status();
+  const Reader::Sizes sizes = backend.deps.reader.sizes();
+  etcdserverpb::StatusResponse response;
+  FillHeader(backend, backend.deps.reader.current_revision(), response);
+  response.set_version(std::string(kEtcdVersion));
+  response.set_storageversion(std::string(kEtcdVersion));
+  // Clients divide by dbSize and alert if dbSizeInUse exceeds it.
+  const std::uint64_t allocated = std::max<std::uint64_t>({sizes.allocated, sizes.in_use, 1});
+  response.set_dbsize(static_cast<std::int64_t>(allocated));
+  response.set_dbsizeinuse(static_cast<std::int64_t>(std::max<std::uint64_t>(sizes.in_use, 1)));
+  response.set_dbsizequota(ReportedQuota(backend));
+  response.set_leader(raft.leader ? raft.leader->value() : 0);
+  response.mutable_header()->set_leader_id(response.leader());  // The two agree, even during an election.
+  // The replica learns that an entry is applied only after its response has left.
+  const auto& digest = backend.deps.maintenance.digest;
+  const std::optional<StateDigest> latest = digest ? digest(raft::Index{0}) : std::nullopt;
+  const raft::Index applied = latest ? std::max(raft.applied, latest->index) : raft.applied;
+  response.set_raftindex(std::max(raft.commit, applied).value());
+  response.set_raftterm(raft.term.value());
+  response.set_raftappliedindex(applied.value());
+  response.set_islearner(backend.IsLearner());
+  response.mutable_downgradeinfo();
+  if (!raft.leader) response.add_errors(std::string(MessageOf(errors::NoLeader())));
+  const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
+  for (const Alarm& alarm : alarms->Reported()) response.add_errors(TextOf(alarm));
+  if (backend.deps.corruption_state != nullptr && backend.deps.corruption_state->is_corrupt()) {
+    response.add_errors(backend.deps.corruption_state->finding());
+  }
+  for (const raft::NodeId id : alarms->low_on_disk) {
+    response.add_errors(fmt::format("memberID:{} low on disk space ", id));
+  }
+  return response;
+}
+
+void AddMaintenanceMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  // Any user may list alarms, which is not recorded. ServeAlarm() authorizes changes.
+  methods.Add({.path = "/etcdserverpb.Maintenance/Alarm",
+               .access = kUser,
+               .needs = kUsers,
+               .json = {"maintenance/alarm"},
+               .audited = true,
+               .urgent = true,
+               .unary = ServeAlarm});
+  // Old clients send this to the peer port.
+  methods.Add({.path = "/etcdserverpb.Maintenance/Status",
+               .access = kUser,
+               .needs = kNone,
+               .json = {"maintenance/status"},
+               .urgent = true,
+               .allowed_on_learner = true,
+               .allowed_in_quarantine = true,
+               .unary = ServeStatus,
+               .peer = RespondAtOnce<etcdserverpb::StatusRequest>(
+                   [](const Backend& backend, const auto& /*request*/) { return DescribeStatus(backend); })});
+  methods.Add({.path = "/etcdserverpb.Maintenance/Defragment",
+               .access = kOnCall,
+               .needs = kUsers,
+               .json = {"maintenance/defragment"},
+               .audited = true,
+               .urgent = true,
+               .unary = ServeDefragment});
+  // Hashes at two revisions reveal a short value that was written between them.
+  methods.Add({.path = "/etcdserverpb.Maintenance/Hash",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"maintenance/hash"},
+               .slow = true,
+               .unary = ServeHash});
+  methods.Add({.path = "/etcdserverpb.Maintenance/HashKV",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"maintenance/hashkv"},
+               .allowed_in_quarantine = true,
+               .slow = true,
+               .unary = ServeHashKv});
+  methods.Add({.path = "/etcdserverpb.Maintenance/MoveLeader",
+               .access = kOnCall,
+               .needs = kUsers,
+               .json = {"maintenance/transfer-leadership"},
+               .audited = true,
+               .urgent = true,
+               .allowed_in_quarantine = true,
+               .unary = ServeMoveLeader});
+  methods.Add({.path = "/etcdserverpb.Maintenance/Downgrade",
+               .access = kRoot,
+               .needs = kData,
+               .json = {"maintenance/downgrade"},
+               .unary = ServeDowngrade});
+  methods.Add({.path = "/cairn.v1.Integrity/Digest",
+               .access = kOnCall,
+               .needs = kUsers,
+               .allowed_on_learner = true,
+               .allowed_in_quarantine = true,
+               .slow = true,
+               .unary = ServeDigest});
 }
 
 }  // namespace cairn::kv::api

@@ -1,5 +1,7 @@
 #include "kv/api/services/results.h"
 
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "kv/model/errors.h"
@@ -22,6 +24,21 @@ KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revisi
 
 bool ExceedsReadLimits(const absl::Status& status) {
   return status == errors::WouldBlock() || absl::IsResourceExhausted(status);
+}
+
+absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& cancelled,
+                                absl::FunctionRef<bool()> ready, const absl::Status& on_timeout) {
+  constexpr std::chrono::milliseconds kPollInterval{20};  // There is no notification for freed disk space.
+  const auto deadline = std::chrono::steady_clock::now() + backend.options.large_response_deadline +
+                        backend.options.leader_timeout;
+  while (!ready()) {
+    if (backend.stopping.load()) return errors::Stopped();
+    if (cancelled) return RequestCanceled();
+    if (std::chrono::steady_clock::now() >= deadline) return on_timeout;
+    backend.response_memory.files().CountShortage();
+    std::this_thread::sleep_for(kPollInterval);
+  }
+  return absl::OkStatus();
 }
 
 Task RespondFromWorker(UnaryCall& call, BlockingPool& worker,

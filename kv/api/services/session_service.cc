@@ -1,10 +1,11 @@
-#include "kv/api/services/session_service.h"
-
+// The unary methods of cairn.v1.Session.
 #include <algorithm>
 
 #include "cairn/command.pb.h"
 #include "cairn/session.pb.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/lease_service.h"
+#include "kv/api/services/services.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 
@@ -12,8 +13,6 @@ namespace cairn::kv::api {
 namespace {
 
 constexpr std::int64_t kDefaultSessionTtlSeconds = 60;
-
-}  // namespace
 
 Task ServeSessionOpen(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::OpenSessionRequest>());
@@ -45,6 +44,21 @@ Task ServeSessionClose(UnaryCall& call) {
   const std::string body = close.SerializeAsString();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kSessionClose, body));
   co_return call.Respond(call.result());
+}
+
+}  // namespace
+
+void AddSessionMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/cairn.v1.Session/Open", .access = kUser, .needs = kData, .unary = ServeSessionOpen});
+  methods.Add({.path = "/cairn.v1.Session/KeepAlive",
+               .access = kUser,
+               .needs = kKeys,
+               .urgent = true,
+               .unary = ServeSessionKeepAlive});
+  methods.Add(
+      {.path = "/cairn.v1.Session/Close", .access = kUser, .needs = kKeys, .unary = ServeSessionClose});
 }
 
 }  // namespace cairn::kv::api

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cairn/peer_report.pb.h"
-#include "kv/api/protocol/peer_messages.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/node/node_options.h"
 #include "kv/node/parts/parts.h"
@@ -47,12 +47,15 @@ class ClockComparison final : public Part {
     if (stage == Stage::kClientsDrained) thread_.Stop();
   }
 
-  bool ServePeer(raft::UnaryRequest& request) override {
-    if (request.method != kReadClockPath) return false;
-    v1::ClockReading reading;
-    reading.set_unix_ms(WallTimeNow().value());
-    request.respond(grpc::Status::OK, api::ToByteBuffer(reading));
-    return true;
+  void Register(api::Backend& backend) override {
+    const auto read = [](const api::Backend& /*backend*/, v1::ClockReading reading) {
+      reading.set_unix_ms(WallTimeNow().value());
+      return reading;
+    };
+    backend.methods.Add({.path = kReadClockPath,
+                         .access = api::AccessLevel::kNothing,
+                         .needs = api::Needs::kNone,
+                         .peer = api::RespondAtOnce<v1::ClockReading>(read)});
   }
 
   void Describe(cairn::v1::MemberDetails& details) const override {

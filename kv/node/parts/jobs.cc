@@ -23,17 +23,17 @@ class Jobs final : public Part {
       : member_(member), auth_(auth), member_changes_(member_changes) {}
 
   absl::Status Step(const Tick& tick) override {
-    using enum api::BackgroundJob;
+    using enum api::Needs;
     member_.jobs.Enter("the comparison of digests");
-    if (api::Runs(kStateComparison, member_.phase())) state_comparison_.Step(tick.now);
+    state_comparison_.Step(tick.now);
     // The other jobs propose entries based on local state, so a corrupt member skips them.
     if (!quarantine_.CheckIntact()) return absl::OkStatus();
-    if (member_.Begins(kPublication, "the publication of its name"))
+    if (member_.Begins(kNone, "the publication of its name"))
       CAIRN_RETURN_IF_ERROR(Annotate(publisher_.Step(tick.now), "the cluster rejects this member"));
-    if (member_.Begins(kPermissionCleanup, "the cleanup of permissions"))
+    if (member_.Begins(kAuthority, "the cleanup of permissions"))
       auth_.RevokeEmptyKeyPermissions(database_, as_root_);
-    if (member_.Begins(kSpaceChecks, "the prices of expiring leases")) PriceExpiries(tick.now);
-    if (member_.Begins(kPromotion, "the promotion of learners")) member_changes_.PromoteJoiningMembers();
+    if (member_.Begins(kNone, "the prices of expiring leases")) PriceExpiries(tick.now);
+    if (member_.Begins(kData, "the promotion of learners")) member_changes_.PromoteJoiningMembers();
     return absl::OkStatus();
   }
 

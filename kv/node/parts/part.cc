@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "kv/api/protocol/peer_messages.h"
 #include "kv/apply/kv_result.h"
-#include "kv/feature/repair/protocol/source_search.h"
+#include "kv/integrity/damage.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::node {
@@ -40,30 +39,8 @@ bool PartContext::FoundsCluster() const {
                               [](const MemberInfo& each) { return each.incarnation.has_value(); });
 }
 
-api::MemberPhase PartContext::phase() const {
-  const FollowPhase phase = database().follow_phase();
-  // Every request calls this, so the rest is read only while it matters.
-  const bool loading = phase == FollowPhase::kLoading;
-  return api::MemberPhaseOf(phase, settings.follow.has_value(),
-                            loading ? database().reader().current_revision() : kFirstRevision,
-                            loading ? database().auth()->revision : 0);
-}
-
-bool PartContext::Runs(api::BackgroundJob job) const {
-  return !storage.corruption_state().is_corrupt() && api::Runs(job, phase());
-}
-
 bool PartContext::CanSelfRepair() const {
-  return settings.self_repair && repair::HasQuorumWithout(database().members()->config, self());
-}
-
-bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message,
-                      std::size_t max_bytes) {
-  if (request.message.Length() <= max_bytes && message.ParseFromString(api::ContentOf(request.message)))
-    return true;
-  request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed " + std::string(message.GetTypeName())},
-                  {});
-  return false;
+  return settings.self_repair && HasQuorumWithout(database().members()->config, self());
 }
 
 }  // namespace cairn::kv::node

@@ -6,8 +6,10 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <stop_token>
+#include <vector>
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/admin/metric_families.h"
@@ -25,6 +27,10 @@ class Transport;
 struct Hello;
 
 }  // namespace cairn::raft
+
+namespace cairn::kv::api {
+struct Backend;
+}
 
 namespace cairn::kv::node {
 
@@ -49,13 +55,17 @@ class JobTracker {
 struct PartContext {
   [[nodiscard]] KvDatabase& database() const { return storage.database(); }
   [[nodiscard]] raft::NodeId self() const { return storage.identity().member; }
-  [[nodiscard]] api::MemberPhase phase() const;
-  // Whether the data is intact, and the phase table admits the job.
-  [[nodiscard]] bool Runs(api::BackgroundJob job) const;
+  [[nodiscard]] absl::Status CheckOffers(api::Needs needs) const {
+    return gate ? gate(needs) : absl::OkStatus();
+  }
+  // Whether a background job may run: the data is intact, and the cluster offers what the job needs.
+  [[nodiscard]] bool Runs(api::Needs needs) const {
+    return !storage.corruption_state().is_corrupt() && CheckOffers(needs).ok();
+  }
   // The same for a job of the main thread, which shows it as `name` while it runs.
-  [[nodiscard]] bool Begins(api::BackgroundJob job, const char* name) const {
+  [[nodiscard]] bool Begins(api::Needs needs, const char* name) const {
     jobs.Enter(name);
-    return Runs(job);
+    return Runs(needs);
   }
   [[nodiscard]] bool CanSelfRepair() const;
   // Whether this member is one of a cluster's first members, none of which has published itself yet. That
@@ -70,10 +80,17 @@ struct PartContext {
   NodeTls& tls;
   NodeStorage& storage;
   raft::ReplicaRuntime& replica;
+  RevisionFeed& watchers;
   JobTracker& jobs;  // Of the main thread.
   raft::RunId run;
-  raft::Group* client_group = &replica;  // For clients' requests. A part may replace it when it is made.
-  std::function<std::optional<bool>()> reaches_etcd = nullptr;  // Set by the takeover, for the main thread.
+  // Adds what the core and all parts report to `cairnctl doctor`. Any thread, while a port is open.
+  std::function<void(cairn::v1::MemberDetails&)> describe;
+
+  // A feature that gets the cluster's state from elsewhere sets these when it is made.
+  raft::Group* client_group = &replica;  // For clients' requests.
+  api::Gate gate = nullptr;
+  std::function<std::optional<bool>()> reaches_etcd = nullptr;  // For the main thread.
+
   // From Start() until the peer port has closed.
   raft::Transport* transport = nullptr;
   // Set by the supervision.
@@ -95,8 +112,10 @@ class Part {
   virtual ~Part() = default;
 
   // --- On the main thread ---
-  virtual void Extend(ApiDependencies& /*api*/) {}  // Once for each port, before it opens.
-  virtual void Start() {}                           // The ports listen, and the replica runs.
+  virtual void Extend(ApiDependencies& /*api*/) {}  // Before the Backend is made.
+  // Adds the part's RPCs and pages, before the ports open. Their handlers are destroyed before the part.
+  virtual void Register(api::Backend& /*backend*/) {}
+  virtual void Start() {}  // The ports listen, and the replica runs.
   // Called about every 100 ms, and must not block. An error stops the member.
   virtual absl::Status Step(const Tick& /*tick*/) { return absl::OkStatus(); }
   [[nodiscard]] virtual bool IsReady() const { return true; }
@@ -104,13 +123,21 @@ class Part {
   virtual void Stop(Stage /*stage*/, bool /*graceful*/) {}
 
   // --- On any thread, while a port is open; these must not block ---
-  virtual bool ServePeer(raft::UnaryRequest& /*request*/) { return false; }  // True if it took the request.
-  virtual void Describe(cairn::v1::MemberDetails& /*details*/) const {}      // For `cairnctl doctor`.
+  virtual void Describe(cairn::v1::MemberDetails& /*details*/) const {}  // For `cairnctl doctor`.
   virtual void AddMetrics(api::MetricFamilies& /*out*/) {}
 };
 
-// Parses a peer's request. Responds with an error and returns false if it is malformed or too large.
-bool ParsePeerRequest(raft::UnaryRequest& request, google::protobuf::MessageLite& message,
-                      std::size_t max_bytes = 32 << 10);
+// All that a Node has beside its core. It outlives the store and the parts.
+class Features {
+ public:
+  virtual ~Features() = default;
+
+  virtual absl::Status Open(const Settings& settings) = 0;          // Before the data directory is opened.
+  [[nodiscard]] virtual StoreObserver* store_observer() const = 0;  // May be null.
+  // The parts start after those of the core, and stop before them.
+  virtual absl::Status AddParts(PartContext& member, std::vector<std::unique_ptr<Part>>& parts) = 0;
+  // Gives up the compacted history that the observer holds, after waiting for its use. Thread-safe.
+  virtual void ReleaseHistory(absl::Duration timeout) = 0;
+};
 
 }  // namespace cairn::kv::node

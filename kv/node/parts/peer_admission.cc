@@ -12,7 +12,7 @@
 
 #include "cairn/repair.pb.h"
 #include "kv/config/urls.h"
-#include "kv/feature/repair/protocol/procedure.h"
+#include "kv/integrity/damage.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/node/parts/parts.h"
 #include "kv/store/schema/schema.h"
@@ -93,7 +93,7 @@ class PeerAdmission final : public Part {
     }
     PeerCaller caller(member_.tls.outbound(), stop);
     for (const auto& [url, response] : caller.CallAll<v1::RepairResponse>(
-             urls, {.path = repair::kRepairPath, .message = request, .timeout = kCallTimeout})) {
+             urls, {.path = kRepairPath, .message = request, .timeout = kCallTimeout})) {
       if (!response.ok()) continue;
       if (const absl::StatusOr<Members> members = schema::DecodeMembers(response->members()); members.ok())
         AddHostsOf(*members);

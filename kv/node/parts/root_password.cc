@@ -32,12 +32,13 @@ class AuthGate : public Part {
   explicit AuthGate(const PartContext& member) : member_(member) {}
 
   void Extend(ApiDependencies& api) override {
-    api.follow.phase = [this] {
-      using enum api::MemberPhase;
-      const api::MemberPhase phase = member_.phase();
-      // Those phases serve no keys either, and have a more useful error.
-      if (IsReady() || phase <= kLoading || phase == kNoFlag) return phase;
-      return kAwaitsAuth;
+    api.client_gate = [this](api::Needs needs) {
+      // A cluster without its data serves no keys either, and has a more useful error.
+      if (needs == api::Needs::kNone || IsReady() || !member_.CheckOffers(api::Needs::kData).ok())
+        return member_.CheckOffers(needs);
+      return absl::UnavailableError(
+          "etcdserver: not available until authentication is enabled, as this member's settings require; see "
+          "its log");
     };
   }
 
@@ -52,7 +53,7 @@ class RequiredAuth final : public AuthGate {
 
   absl::Status Step(const Tick& tick) override {
     // A member that joins, or that loads etcd's data, has yet to learn whether authentication is on.
-    if (IsReady() || member_.phase() <= api::MemberPhase::kLoading || !member_.replica.has_leader())
+    if (IsReady() || !member_.CheckOffers(api::Needs::kData).ok() || !member_.replica.has_leader())
       log_at_ = tick.now + kLogDelay;
     if (tick.now < log_at_) return absl::OkStatus();
     log_at_ = tick.now + std::chrono::minutes(1);
@@ -67,7 +68,7 @@ class RequiredAuth final : public AuthGate {
     return absl::OkStatus();
   }
   [[nodiscard]] bool IsReady() const override {
-    return (!member_.settings.forbids_open_store && member_.phase() == api::MemberPhase::kIndependent) ||
+    return (!member_.settings.forbids_open_store && member_.CheckOffers(api::Needs::kAuthority).ok()) ||
            member_.database().auth()->enabled;
   }
 
@@ -144,13 +145,12 @@ class RootPassword final : public AuthGate {
     KvDatabase& database = member_.database();
     if (database.auth()->enabled) return absl::OkStatus();
     if (member_.storage.corruption_state().is_corrupt()) return errors::Quarantined();
-    if (const api::MemberPhase phase = member_.phase(); phase != api::MemberPhase::kIndependent) {
-      return phase != api::MemberPhase::kFollowing
-                 ? api::RejectionIn(phase)
-                 : absl::FailedPreconditionError(fmt::format(
-                       "the etcd that it follows has authentication off; enable it there, or leave out "
-                       "{} until the takeover is complete",
-                       options_.setting));
+    CAIRN_RETURN_IF_ERROR(member_.CheckOffers(api::Needs::kData));
+    if (!member_.CheckOffers(api::Needs::kAuthority).ok()) {
+      return absl::FailedPreconditionError(
+          fmt::format("the etcd that it follows has authentication off; enable it there, or leave out "
+                      "{} until the takeover is complete",
+                      options_.setting));
     }
     return SetUpRoot();
   }

@@ -50,16 +50,16 @@ class SpaceJobs final : public Part {
             now, [this] { return need_ = NeedOfSpace(); }, FindByStamps(member)) {}
 
   absl::Status Step(const Tick& tick) override {
-    using enum api::BackgroundJob;
+    using enum api::Needs;
     if (storage_.corruption_state().is_corrupt()) return absl::OkStatus();
-    if (member_.Begins(kSpaceChecks, "the check of disk space")) {
+    if (member_.Begins(kNone, "the check of disk space")) {
       quota_.Step();
       CheckDiskSpace();
       room_ = {.bytes = RoomBytes(database_.reader().sizes(), storage_.disk_monitor(), quota_bytes_),
                .disk_is_low = disk_is_low_,
                .kept = KeptByApplier()};
     }
-    if (member_.Begins(kAutoCompaction, "auto-compaction")) {
+    if (member_.Begins(kAuthority, "auto-compaction")) {
       const HistoryNeed need_before = need_;  // It is not asked while a proposal is in flight.
       Report(auto_compaction_.Step(tick.now), need_before);
     }

@@ -2,10 +2,15 @@
 
 #include <utility>
 
+#include "cairn/traced_entries.pb.h"
 #include "cairn_version.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/peer_messages.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
+#include "kv/telemetry/trace/span_pipeline.h"
 #include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::kv::node {
@@ -18,6 +23,22 @@ std::vector<std::vector<std::string>> UrlsOfOtherMembers(const NodeStorage& stor
     if (member.id != storage.identity().member) urls.push_back(member.peer_urls);
   }
   return urls;
+}
+
+api::Task ServeSlowRequests(api::UnaryCall& call) {
+  CAIRN_RETURN_IF_ERROR(call.Parse<cairn::v1::SlowRequestsRequest>().status());
+  const api::Backend& backend = call.backend();
+  cairn::v1::SlowRequestsResponse response;
+  api::FillHeader(backend, backend.deps.reader.current_revision(), response);
+  for (auto& slow : backend.deps.tracer->slow_log().Slowest(trace::Clock::now()))
+    *response.add_requests() = std::move(slow);
+  return call.Respond(response);
+}
+
+void ServeTraceEntries(api::Backend& backend, raft::UnaryRequest request) {
+  const absl::Status status = backend.deps.tracer->OnTraceEntries(api::ContentOf(request.message));
+  status.ok() ? api::RespondToPeer(request, v1::TraceEntriesResponse())
+              : api::RejectPeer(request, api::ToEtcdError(status));
 }
 
 class TracingPart final : public Part {
@@ -34,6 +55,25 @@ class TracingPart final : public Part {
                  .on_export_failure = [this](const std::string& cause) { export_failed_.Log(cause); }}) {}
 
   void Extend(ApiDependencies& api) override { api.tracer = &tracer_; }
+
+  void Register(api::Backend& backend) override {
+    using enum api::AccessLevel;
+    using enum api::Needs;
+    // The response names keys and users.
+    backend.methods.Add({.path = "/cairn.v1.Diagnosis/SlowRequests",
+                         .access = kOnCall,
+                         .needs = kUsers,
+                         .json = {"cairn/slow-requests"},
+                         .urgent = true,
+                         .allowed_on_learner = true,
+                         .allowed_in_quarantine = true,
+                         .slow = true,
+                         .monitors = true,
+                         .unary = ServeSlowRequests});
+    // The response is empty.
+    backend.methods.Add(
+        {.path = trace::kTraceEntriesPath, .access = kNothing, .needs = kNone, .peer = ServeTraceEntries});
+  }
 
   // Logs the slowest request since the last such line, once a second at most.
   absl::Status Step(const Tick& tick) override {

@@ -9,8 +9,7 @@
 #include <memory>
 #include <utility>
 
-#include "kv/api/protocol/peer_messages.h"
-#include "kv/model/errors.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/node/supervision/report_exchange.h"
 #include "kv/store/schema/schema.h"
@@ -26,16 +25,13 @@ constexpr int kMaxClaimedUrls = 16;
 
 void EnrollmentService::Serve(raft::UnaryRequest request) {
   v1::EnrollRequest claims;
-  if (!ParsePeerRequest(request, claims)) return;
-  const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
-  const bool accepted = enroller_.Run([this, call, claims] {
-    const absl::StatusOr<v1::EnrollResponse> response = Enroll(claims);
+  if (!api::ParsePeerRequest(request, claims)) return;
+  api::RespondFromWorker(std::move(request), enroller_, [this, claims](const raft::UnaryRequest& /*call*/) {
+    absl::StatusOr<v1::EnrollResponse> response = Enroll(claims);
     if (absl::IsPermissionDenied(response.status()))
       denied_.Log(fmt::format("{}: {}", claims.name(), MessageOf(response.status())));
-    call->respond(api::ToGrpcStatus(response.status()),
-                  api::ToByteBuffer(response.value_or(v1::EnrollResponse())));
+    return response;
   });
-  if (!accepted) call->respond(api::ToGrpcStatus(errors::TooManyRequests()), {});
 }
 
 absl::Status EnrollmentService::CheckClaims(const v1::EnrollRequest& request) const {
@@ -88,7 +84,7 @@ absl::Status EnrollmentService::CheckAddresses(const v1::EnrollRequest& request)
 }
 
 absl::StatusOr<v1::EnrollResponse> EnrollmentService::Enroll(const v1::EnrollRequest& request) {
-  if (!member_.replica.status().is_leader() || !member_.Runs(api::BackgroundJob::kSelfManagement))
+  if (!member_.replica.status().is_leader() || !member_.Runs(api::Needs::kAuthority))
     return absl::UnavailableError("the leader is changing");
   CAIRN_RETURN_IF_ERROR(CheckClaims(request));
   CAIRN_RETURN_IF_ERROR(CheckAddresses(request));

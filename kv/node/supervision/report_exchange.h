@@ -16,6 +16,9 @@ inline constexpr char kProbePath[] = "/cairn.kv.v1.Enrollment/Probe";
 // How such a process rejects the other calls.
 inline constexpr char kWaitsToJoin[] = "it waits to join the cluster";
 
+inline constexpr char kWaitingMetricHelp[] =
+    "1 while this self-managed member waits to found or join a cluster.";
+
 // Begins one of the supervisor's calls. If no running member is at the URL, the report says what is.
 void ExchangeReports(PeerCaller& caller, supervisor::Acts::Call call,
                      std::function<void(absl::StatusOr<v1::PeerReport>)> done);

@@ -15,14 +15,13 @@
 
 #include "cairn/command.pb.h"
 #include "kv/api/async/worker.h"
-#include "kv/api/protocol/peer_messages.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/monotonic_time.h"
 #include "kv/node/parts/parts.h"
-#include "kv/node/supervision/await_admission.h"
 #include "kv/node/supervision/enrollment_service.h"
 #include "kv/node/supervision/progress_sampler.h"
 #include "kv/node/supervision/report_exchange.h"
@@ -73,10 +72,11 @@ class Supervision final : public Part {
   Supervision(PartContext& member, MemberChanges& changes);
 
   void Extend(ApiDependencies& api) override;
+  void Register(api::Backend& backend) override;
   void Start() override;
   absl::Status Step(const Tick& tick) override;
   void Stop(Stage stage, bool graceful) override;
-  bool ServePeer(raft::UnaryRequest& request) override;
+
   void Describe(cairn::v1::MemberDetails& details) const override;
   void AddMetrics(api::MetricFamilies& out) override;
 
@@ -153,15 +153,14 @@ void Supervision::RefreshStreams() {
 }
 
 Facts Supervision::TakeFacts() const {
-  const api::MemberPhase phase = member_.phase();
   Facts facts = known_;
   facts.now = std::chrono::steady_clock::now();
   facts.members = member_.database().members();
   facts.alarms = member_.database().alarms();
   facts.raft = member_.replica.status();
   facts.is_corrupt = storage_.corruption_state().is_corrupt();
-  facts.lacks_follow_flag = phase == api::MemberPhase::kNoFlag;
-  facts.may_manage = api::Runs(api::BackgroundJob::kSelfManagement, phase);
+  facts.lacks_follow_flag = !member_.settings.follow && EtcdIsAuthority(member_.database().follow_phase());
+  facts.may_manage = member_.CheckOffers(api::Needs::kAuthority).ok();
   return facts;
 }
 
@@ -325,20 +324,33 @@ v1::PeerReport Supervision::Respond(const v1::PeerReport& caller) {
   return supervisor_.Respond(TakeFacts(), caller);
 }
 
-bool Supervision::ServePeer(raft::UnaryRequest& request) {
-  const bool self_managed = member_.settings.self_managed;
-  if (request.method == kExchangePath) {
-    if (v1::PeerReport caller; ParsePeerRequest(request, caller))
-      request.respond(grpc::Status::OK, api::ToByteBuffer(Respond(caller)));
-  } else if (self_managed && request.method == kProbePath) {
-    if (v1::PeerReport caller; ParsePeerRequest(request, *caller.mutable_probe()))
-      request.respond(grpc::Status::OK, api::ToByteBuffer(Respond(caller).probe()));
-  } else if (self_managed && request.method == kEnrollPath) {
-    enrollment_.Serve(std::move(request));
-  } else {
-    return false;
-  }
-  return true;
+void Supervision::Register(api::Backend& backend) {
+  using enum api::AccessLevel;
+  using enum api::Needs;
+  const auto exchange = [this](const api::Backend& /*backend*/, const v1::PeerReport& caller) {
+    return Respond(caller);
+  };
+  backend.methods.Add({.path = kExchangePath,
+                       .access = kNothing,
+                       .needs = kNone,
+                       .peer = api::RespondAtOnce<v1::PeerReport>(exchange)});
+  if (!member_.settings.self_managed) return;
+  const auto probe = [this](const api::Backend& /*backend*/,
+                            const v1::MemberProbe& request) -> v1::MemberProbe {
+    v1::PeerReport caller;
+    *caller.mutable_probe() = request;
+    return Respond(caller).probe();
+  };
+  backend.methods.Add({.path = kProbePath,
+                       .access = kNothing,
+                       .needs = kNone,
+                       .peer = api::RespondAtOnce<v1::MemberProbe>(probe)});
+  // The service checks the caller's certificate or secret.
+  backend.methods.Add({.path = kEnrollPath,
+                       .access = kNothing,
+                       .peer = [this](const api::Backend& /*backend*/, raft::UnaryRequest request) {
+                         enrollment_.Serve(std::move(request));
+                       }});
 }
 
 // ---- Diagnosis ----

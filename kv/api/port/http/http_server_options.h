@@ -37,7 +37,7 @@ struct HttpServerOptions {
   // Selects those among them that the handler gets at once if their body has no stated length.
   std::function<bool(const HttpRequest& request)> streams_body = nullptr;
   // Selects the paths that may use the reserve of an HTTP/2 connection.
-  bool (*is_urgent)(std::string_view path) = nullptr;
+  std::function<bool(std::string_view path)> is_urgent = nullptr;
   std::size_t max_body_bytes = 4 << 20;
   // Above this total, only one large body at a time is read.
   std::size_t max_all_bodies_bytes = 64 << 20;

@@ -10,6 +10,7 @@
 #include <list>
 #include <optional>
 
+#include "kv/api/protocol/methods.h"
 #include "kv/limits/shared_limit.h"
 #include "kv/store/response/spill_files.h"
 
@@ -69,7 +70,8 @@ struct Http2Port {
   // The peer port has only gRPC, passes on every method, takes no compression, and has large, fixed windows.
   [[nodiscard]] bool is_for_peers() const { return http == nullptr; }
 
-  HttpServer* const http;  // Gets the requests that are not gRPC. Null on the peer port.
+  HttpServer* const http;            // Gets the requests that are not gRPC. Null on the peer port.
+  const MethodTable* const methods;  // Likewise.
   SpillFiles& files;
   RejectionRecord& rejections;  // For lack of memory.
   const std::size_t loops = 1;

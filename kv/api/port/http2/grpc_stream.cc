@@ -50,10 +50,9 @@ class GrpcStream final : public Http2Stream, private CallStream {
     if (is_peer) {
       context_.path = path;
     } else {
-      const std::optional<MethodIndex> method = FindMethod(path);
-      if (!method) return UnknownMethod(path);
-      context_.method = *method;
-      is_unary_ = !Methods()[*method].is_served_as_stream();
+      context_.method = session().port().methods->Find(path);
+      if (context_.method == nullptr) return UnknownMethod(path);
+      is_unary_ = !context_.method->is_served_as_stream();
     }
     has_encoding_ = encoding != "identity";
     if (has_encoding_ && (encoding != "gzip" || is_peer)) {

@@ -48,7 +48,7 @@ bool EndsStream(const nghttp2_frame_hd& frame) {
 raft::Priority PriorityOf(std::string_view path, const Http2Port& port) {
   if (port.is_for_peers()) return raft::Priority::kOrdinary;
   const HttpServerOptions& http = port.http->options();
-  if (const std::optional<MethodIndex> method = FindMethod(path)) return Methods()[*method].priority();
+  if (const Method* const method = port.methods->Find(path)) return method->priority();
   return http.is_urgent && http.is_urgent(path.substr(0, path.find('?'))) ? raft::Priority::kUrgent
                                                                           : raft::Priority::kOrdinary;
 }

@@ -341,6 +341,7 @@ class Http2PeerServer final : public PeerPortServer, private CallReceiver {
   SpillFiles no_files_{0};
   RejectionRecord rejections_;
   Http2Port port_{.http = nullptr,
+                  .methods = nullptr,
                   .files = no_files_,
                   .rejections = rejections_,
                   .max_message_bytes = options_.max_message_bytes,

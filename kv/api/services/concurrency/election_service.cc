@@ -1,5 +1,4 @@
-#include "kv/api/services/concurrency/election_service.h"
-
+// v3electionpb.Election: the leader is the front of a queue (queue_key.h) and publishes its key's value.
 #include <array>
 #include <string>
 #include <utility>
@@ -9,11 +8,13 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/concurrency/key_watch.h"
 #include "kv/api/services/concurrency/queue_call.h"
 #include "kv/api/services/concurrency/queue_key.h"
 #include "kv/api/services/internal_request.h"
 #include "kv/api/services/lease_service.h"
+#include "kv/api/services/services.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
@@ -93,10 +94,9 @@ absl::Status RespondWithLeader(UnaryCall& call, const absl::StatusOr<KvResult>& 
   return call.Respond(response);
 }
 
-}  // namespace
-
 std::unique_ptr<StreamDriver> MakeCampaign(ServerCall& call) { return MakeQueueCall(call, kCampaign); }
 
+// Any candidate may proclaim; its value is published once it leads.
 Task ServeProclaim(UnaryCall& call) {
   CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<ProclaimRequest>());
   if (!request->has_leader()) co_return LeaderFieldMissing();
@@ -143,8 +143,6 @@ Task ServeResign(UnaryCall& call) {
   CAIRN_CO_RETURN_IF_ERROR(co_await AwaitInner(call, deleted));
   co_return call.Respond(call.result().revision, {});
 }
-
-namespace {
 
 // Watches the leader's key. When it is deleted, reads the leader at that revision and watches its key from
 // there, so every change is reported in order. Skips to the current revision only if compaction overtakes a
@@ -269,6 +267,47 @@ class ObserveStream final : public StreamDriver {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeObserve(ServerCall& call) { return std::make_unique<ObserveStream>(call); }
+void AddElectionMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  const FindKeys reads_queue = KeysIn<v3electionpb::LeaderRequest>(
+      [](const auto& r, KeyFinder& keys) { keys.AddPrefix("read", r.name() + "/"); });
+  methods.Add({.path = "/v3electionpb.Election/Campaign",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"election/campaign"},
+               .keys = KeysIn<v3electionpb::CampaignRequest>(
+                   [](const auto& r, KeyFinder& keys) { keys.AddPrefix("campaign", r.name() + "/"); }),
+               .on_drain = OnDrain::kFinishesIfShort,
+               .stream = MakeCampaign});
+  methods.Add({.path = "/v3electionpb.Election/Proclaim",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"election/proclaim"},
+               .keys = KeysIn<v3electionpb::ProclaimRequest>(
+                   [](const auto& r, KeyFinder& keys) { keys.AddRange("put", r.leader().key()); }),
+               .unary = ServeProclaim});
+  methods.Add({.path = "/v3electionpb.Election/Leader",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"election/leader"},
+               .keys = reads_queue,
+               .unary = ServeLeader});
+  // Streams the current leader, and every change of the leader or its value.
+  methods.Add({.path = "/v3electionpb.Election/Observe",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"election/observe"},
+               .type = RpcType::kServerStream,
+               .keys = reads_queue,
+               .stream = MakeStream<ObserveStream>});
+  methods.Add({.path = "/v3electionpb.Election/Resign",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"election/resign"},
+               .keys = KeysIn<v3electionpb::ResignRequest>(
+                   [](const auto& r, KeyFinder& keys) { keys.AddRange("delete", r.leader().key()); }),
+               .unary = ServeResign});
+}
 
 }  // namespace cairn::kv::api

@@ -1,12 +1,13 @@
-#include "kv/api/services/concurrency/lock_service.h"
-
+// v3lockpb.Lock: a lock is the front of a queue (queue_key.h).
 #include <utility>
 
 #include "etcd/v3lock.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/api/services/concurrency/queue_call.h"
 #include "kv/api/services/internal_request.h"
+#include "kv/api/services/services.h"
 #include "kv/apply/validate.h"
 
 namespace cairn::kv::api {
@@ -35,8 +36,6 @@ constexpr QueueRecipe kLock = {
     .key_is_gone = [] { return absl::UnknownError("mutex: session is expired"); },
 };
 
-}  // namespace
-
 std::unique_ptr<StreamDriver> MakeLock(ServerCall& call) { return MakeQueueCall(call, kLock); }
 
 Task ServeUnlock(UnaryCall& call) {
@@ -48,6 +47,28 @@ Task ServeUnlock(UnaryCall& call) {
   const Awaitable deleted = call.Propose(CommandKind::kDeleteRange, deletion.SerializeAsString());
   CAIRN_CO_RETURN_IF_ERROR(co_await AwaitInner(call, deleted));
   co_return call.Respond(call.result().revision, {});
+}
+
+}  // namespace
+
+void AddLockMethods(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/v3lockpb.Lock/Lock",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"lock/lock"},
+               .keys = KeysIn<v3lockpb::LockRequest>(
+                   [](const auto& r, KeyFinder& keys) { keys.AddPrefix("lock", r.name() + "/"); }),
+               .on_drain = OnDrain::kFinishesIfShort,
+               .stream = MakeLock});
+  methods.Add({.path = "/v3lockpb.Lock/Unlock",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"lock/unlock"},
+               .keys = KeysIn<v3lockpb::UnlockRequest>(
+                   [](const auto& r, KeyFinder& keys) { keys.AddRange("delete", r.key()); }),
+               .unary = ServeUnlock});
 }
 
 }  // namespace cairn::kv::api

@@ -7,7 +7,8 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
-#include "kv/api/services/streams/streams.h"
+#include "kv/api/rpc/server_call.h"
+#include "kv/api/services/services.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
@@ -152,8 +153,18 @@ class KeepAliveDriver final : public StreamDriver,
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(ServerCall& call) {
-  return std::make_unique<KeepAliveDriver>(call);
+void AddKeepAliveStream(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/etcdserverpb.Lease/LeaseKeepAlive",
+               .access = kPermission,
+               .needs = kKeys,
+               .json = {"lease/keepalive"},
+               .type = RpcType::kBidiStream,
+               .urgent = true,
+               .forwarded_when_stalled = true,
+               .on_drain = OnDrain::kFinishesIfShort,
+               .stream = MakeStream<KeepAliveDriver>});
 }
 
 }  // namespace cairn::kv::api

@@ -1,3 +1,4 @@
+// etcdserverpb.KV/RangeStream: a Range of any size in chunks, in the order asked for.
 #include <google/protobuf/arena.h>
 
 #include <algorithm>
@@ -11,10 +12,12 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/backend/write.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/api/services/hidden_history.h"
-#include "kv/api/services/streams/streams.h"
+#include "kv/api/services/services.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
@@ -108,7 +111,9 @@ class RangeStream final : public StreamDriver, private Completion {
     if (!permitted.ok()) return call_.Finish(permitted);
     if (const absl::Status visible = CheckVisible(call_.backend(), call_.caller(), *request_); !visible.ok())
       return call_.Finish(visible);
-    if (!std::exchange(counted_, true)) call_.backend().CountForQuota(request_->key(), permitted);
+    if (!std::exchange(counted_, true))
+      if (WritePolicy* const policy = call_.backend().deps.write_policy)
+        policy->OnRequest(request_->key(), permitted);
     waiting_ = true;
     const auto read = [this] {
       piece_ = ReadPiece();
@@ -192,8 +197,17 @@ class RangeStream final : public StreamDriver, private Completion {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeRangeStream(ServerCall& call) {
-  return std::make_unique<RangeStream>(call);
+void AddRangeStream(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/etcdserverpb.KV/RangeStream",
+               .access = kPermission,
+               .needs = kKeys,
+               .type = RpcType::kServerStream,
+               .keys = KeysIn<etcdserverpb::RangeRequest>(),
+               .reads = true,
+               .on_drain = OnDrain::kFinishes,
+               .stream = MakeStream<RangeStream>});
 }
 
 }  // namespace cairn::kv::api

@@ -1,3 +1,4 @@
+// cairn.v1.Session/Pipeline: batches of commands, with responses in the same order.
 #include <fmt/format.h>
 #include <google/protobuf/arena.h>
 
@@ -19,10 +20,11 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/call_telemetry.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/api/services/disk_admission.h"
 #include "kv/api/services/hidden_history.h"
-#include "kv/api/services/space_check.h"
-#include "kv/api/services/streams/streams.h"
+#include "kv/api/services/services.h"
+#include "kv/api/services/write_path.h"
 #include "kv/apply/session.h"
 #include "kv/apply/validate.h"
 #include "kv/model/command.h"
@@ -114,12 +116,14 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend) {
   return absl::InvalidArgumentError("cairn: a pipeline takes puts, deletions and transactions");
 }
 
-KeyAccesses FindAuditedKeys(const AuditedKeys& audited, const Encoded& command) {
-  static const MethodIndex put = MethodNamed(services::kKv, "Put");
-  static const MethodIndex deletion = MethodNamed(services::kKv, "DeleteRange");
-  static const MethodIndex txn = MethodNamed(services::kKv, "Txn");
-  if (command.kind == CommandKind::kTxn) return audited.Find(txn, command.request);
-  return audited.Find(command.kind == CommandKind::kPut ? put : deletion, command.request);
+// A command has the keys of the unary call of its kind.
+KeyAccesses FindAuditedKeys(const Backend& backend, const Encoded& command) {
+  const AuditedKeys& audited = backend.access.audited_keys();
+  if (audited.empty()) return {};
+  const char* const path = command.kind == CommandKind::kPut   ? "/etcdserverpb.KV/Put"
+                           : command.kind == CommandKind::kTxn ? "/etcdserverpb.KV/Txn"
+                                                               : "/etcdserverpb.KV/DeleteRange";
+  return audited.Find(*backend.methods.Find(path), command.request);
 }
 
 // OK if the result is final, so that a retry would get the same one.
@@ -143,12 +147,13 @@ MessageWriter EncodeCommandResult(const KvResult& result, std::uint32_t field) {
   return encoded;
 }
 
-// A command that waits for disk space, or behind one that does.
+// A command that lacks space, or waits behind one that does.
 struct Deferred {
   Backend& backend;
   CallerIdentity caller;
   SessionSequence position;
   RequestOp op;
+  Admission admission;
   raft::ProposeDone done;
 };
 
@@ -163,7 +168,9 @@ void ProposeWhenItFits(Deferred command, std::atomic<bool>& cancelled) {
   Backend& backend = command.backend;
   SpaceAccount::Claim claim;
   const absl::Status claimed =
-      AwaitDiskSpace(backend, command.caller, DemandOf(command.op), cancelled, claim);
+      command.admission == Admission::kNoSpace
+          ? errors::NoSpace()
+          : AwaitDiskSpace(backend, command.caller, Write::Of(command.op), cancelled, claim);
   if (!claimed.ok() && !absl::IsResourceExhausted(claimed)) {
     cancelled = true;  // The stream ends with this error, so later commands need not wait.
     return command.done(claimed);
@@ -258,9 +265,10 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     const auto priority = bytes_ <= kSmallPipelineBytes ? raft::Priority::kUrgent : raft::Priority::kOrdinary;
     if (all > raft::BoundFor(priority, backend.options.max_request_bytes_in_flight))
       return errors::TooManyRequests();
-    RaiseIfFull(backend, call_.caller(), op);
     SpaceAccount::Claim claim;
-    const bool fits = deferred_->commands == 0 && TryClaimDiskSpace(backend, DemandOf(op), claim);
+    // A claim of a command behind a deferred one could keep that one waiting.
+    const Admission admission = AdmitWrite(backend, call_.caller(), Write::Of(op), /*in_session=*/true,
+                                           deferred_->commands == 0 ? &claim : nullptr);
     raft::ProposeDone done =
         Add({.bytes = bytes,
              .field = encoded->field,
@@ -268,8 +276,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
              .traced = traced,
              .key = std::string(
                  FirstKeyIn(encoded->request, op.has_request_txn()).substr(0, kMaxQuotaPrefixBytes)),
-             .audited_keys = FindAuditedKeys(backend.access.audited_keys(), *encoded)});
-    if (fits) {
+             .audited_keys = FindAuditedKeys(backend, *encoded)});
+    if (admission == Admission::kReady) {
       pending().back().request.disk_claim = std::move(claim);
       call_.poller().raft().Propose(
           call_.flow(), CommandOf(backend, call_.caller(), position, encoded->kind, encoded->request),
@@ -279,6 +287,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
              .caller = call_.caller(),
              .position = position,
              .op = op,
+             .admission = admission,
              .done = std::move(done)});
     }
     return absl::OkStatus();
@@ -373,7 +382,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
         return call_.Finish(in_doubt);
       }
       auto& result = static_cast<KvResult&>(***front().result);
-      call_.backend().CountForQuota(front().request.key, result.status);
+      if (WritePolicy* const policy = call_.backend().deps.write_policy)
+        policy->OnRequest(front().request.key, result.status);
       revision = std::max(revision, result.revision);
       responses.Message(kResultsField, EncodeCommandResult(result, front().request.field));
       ReleaseFront();
@@ -433,8 +443,14 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeSessionPipeline(ServerCall& call) {
-  return std::make_unique<PipelineDriver>(call);
+void AddPipelineStream(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/cairn.v1.Session/Pipeline",
+               .access = kUser,
+               .needs = kKeys,
+               .type = RpcType::kBidiStream,
+               .stream = MakeStream<PipelineDriver>});
 }
 
 }  // namespace cairn::kv::api

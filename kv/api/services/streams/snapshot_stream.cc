@@ -1,3 +1,4 @@
+// etcdserverpb.Maintenance/Snapshot: a backup in cairn's or etcd's format (docs/operating/backups.md).
 #include <absl/functional/any_invocable.h>
 #include <fmt/format.h>
 
@@ -15,7 +16,8 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
-#include "kv/api/services/streams/streams.h"
+#include "kv/api/rpc/server_call.h"
+#include "kv/api/services/services.h"
 #include "kv/model/errors.h"
 #include "kv/model/etcd_version.h"
 #include "kv/telemetry/log/log.h"
@@ -245,8 +247,21 @@ class SnapshotStream final : public StreamDriver, private Completion {
 
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeSnapshotStream(ServerCall& call) {
-  return std::make_unique<SnapshotStream>(call);
+void AddSnapshotStream(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/etcdserverpb.Maintenance/Snapshot",
+               .access = kBackup,
+               .needs = kData,
+               .json = {"maintenance/snapshot"},
+               .type = RpcType::kServerStream,
+               .audited = true,
+               .keys = [](std::string_view /*request*/, KeyFinder& keys) { keys.AddPrefix("read", ""); },
+               .urgent = true,
+               .allowed_on_learner = true,
+               .allowed_at_start = true,
+               .on_drain = OnDrain::kFinishes,
+               .stream = MakeStream<SnapshotStream>});
 }
 
 }  // namespace cairn::kv::api

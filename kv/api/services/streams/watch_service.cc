@@ -1,3 +1,4 @@
+// etcdserverpb.Watch: the transport of a kv::WatchStream.
 #include <fmt/format.h>
 #include <google/protobuf/arena.h>
 
@@ -10,8 +11,9 @@
 #include "kv/api/async/completion_queue.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
+#include "kv/api/rpc/server_call.h"
 #include "kv/api/services/hidden_history.h"
-#include "kv/api/services/streams/streams.h"
+#include "kv/api/services/services.h"
 #include "kv/model/errors.h"
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
@@ -252,10 +254,26 @@ class WatchDriver final : public StreamDriver, private Completion {
   bool stopping_ = false;  // The stream ends after the queued responses.
 };
 
+void FindWatchedKeys(const etcdserverpb::WatchRequest& request, KeyFinder& keys) {
+  if (!request.has_create_request()) return;
+  const etcdserverpb::WatchCreateRequest& watch = request.create_request();
+  // The hub takes an empty key for the lowest one.
+  keys.AddRange("watch", watch.key().empty() ? std::string(1, '\0') : watch.key(), watch.range_end(),
+                watch.start_revision());
+}
+
 }  // namespace
 
-std::unique_ptr<StreamDriver> MakeWatchStream(ServerCall& call) {
-  return std::make_unique<WatchDriver>(call);
+void AddWatchStream(MethodTable& methods) {
+  using enum AccessLevel;
+  using enum Needs;
+  methods.Add({.path = "/etcdserverpb.Watch/Watch",
+               .access = kPerWatch,
+               .needs = kKeys,
+               .json = {"watch"},
+               .type = RpcType::kBidiStream,
+               .keys = KeysIn(FindWatchedKeys),
+               .stream = MakeStream<WatchDriver>});
 }
 
 }  // namespace cairn::kv::api

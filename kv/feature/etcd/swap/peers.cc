@@ -49,7 +49,7 @@ std::map<std::uint64_t, State> PeerServer::TakeReceived() {
 }
 
 absl::Status PeerServer::Start(const SwapEnvironment& environment) {
-  return server_.Start<v1::RepairRequest>(environment.peer_listener, repair::kRepairPath,
+  return server_.Start<v1::RepairRequest>(environment.peer_listener, kRepairPath,
                                           std::bind_front(&PeerServer::Serve, this));
 }
 
@@ -153,7 +153,7 @@ void SwapPeers::CallAll(const State& own) {
   for (const auto& [url, peer] : peers_) urls.insert(url);
   PeerCaller caller(environment_.peer_credentials);
   for (const auto& [url, result] : caller.CallAll<v1::RepairResponse>(
-           urls, {.path = repair::kRepairPath, .message = request, .timeout = std::chrono::seconds(3)})) {
+           urls, {.path = kRepairPath, .message = request, .timeout = std::chrono::seconds(3)})) {
     Peer& peer = peers_[url];
     const v1::RepairResponse response = result.value_or(v1::RepairResponse());
     if (!response.has_header()) {
@@ -220,7 +220,7 @@ absl::StatusOr<SwapPeers::Connection> SwapPeers::Connect(std::uint64_t member) c
     v1::RepairRequest request = NewRequest();
     *request.mutable_comparison() = subject;
     auto response = caller->Call<v1::RepairResponse>(
-        url, {.path = repair::kRepairPath, .message = request, .timeout = std::chrono::seconds(10)});
+        url, {.path = kRepairPath, .message = request, .timeout = std::chrono::seconds(10)});
     if (!response.ok()) return absl::UnavailableError(response.status().message());
     if (response->header().member_id() != member)
       return absl::UnavailableError("another member responds there");

@@ -7,9 +7,9 @@
 #include <array>
 #include <utility>
 
-#include "kv/api/services/migration_service.h"
 #include "kv/feature/etcd/takeover/cutover.h"
 #include "kv/feature/etcd/takeover/fence.h"
+#include "kv/feature/etcd/takeover/migration_service.h"
 #include "kv/model/ctl_command.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
@@ -41,7 +41,7 @@ absl::Status InspectSource(Forwarder& forwarder, const FollowState& state, Migra
 }
 
 MigrationStatus Inspect(Forwarder& forwarder, const FollowState& state) {
-  MigrationStatus status = api::MigrationStatusOf(state);
+  MigrationStatus status = MigrationStatusOf(state);
   status.set_lag_ms(-1);
   if (state.phase <= FollowPhase::kLoading) {
     status.set_phase(MigrationStatus::LOADING);
@@ -84,7 +84,7 @@ Forwarded ServeMigrationCall(Forwarder& forwarder, std::string_view method, cons
     } else {
       changed = method == "Cutover" ? StartCutover(forwarder, state)
                                     : CancelCutover(local, state, "aborted by an operator");
-      status = api::MigrationStatusOf(local.state());
+      status = MigrationStatusOf(local.state());
     }
   } while (changed == errors::FollowConflict());
   CAIRN_RETURN_IF_ERROR(changed);
@@ -224,7 +224,7 @@ struct Route {
   Forwarder::Pool pool = Forwarder::Pool::kAuth;
 };
 
-const Route* RouteOf(const api::MethodInfo& method) {
+const Route* RouteOf(const api::Method& method) {
   using Auth = pb::Auth::Stub;
   static constexpr auto kRoutes = std::to_array<Route>({
       {"LeaseTimeToLive", &ForwardTimeToLive, Forwarder::Pool::kLeaseReads},
@@ -249,13 +249,13 @@ const Route* RouteOf(const api::MethodInfo& method) {
 
 }  // namespace
 
-bool ForwardedCalls::Serves(const api::MethodInfo& method) {
-  return method.service == api::services::kMigration || RouteOf(method) != nullptr;
+bool ForwardedCalls::Serves(const api::Method& method) {
+  return method.service == kMigrationService || RouteOf(method) != nullptr;
 }
 
-void ForwardedCalls::Serve(const api::MethodInfo& method, const Principal& sender, std::string_view request,
+void ForwardedCalls::Serve(const api::Method& method, const Principal& sender, std::string_view request,
                            Done done) {
-  CAIRN_ASSERT(Serves(method), "{} cannot be relayed", method.Path());
+  CAIRN_ASSERT(Serves(method), "{} cannot be relayed", method.path);
   if (HasTakenOver(forwarder_.local.phase())) return done(absl::OkStatus(), nullptr);
   const Route* const route = RouteOf(method);
   auto job = [this, route, &method, &sender, request, done = std::move(done)](absl::Time deadline) mutable {

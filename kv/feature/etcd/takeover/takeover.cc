@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/access/phase_table.h"
 #include "kv/feature/diagnosis/checks/reports.h"
 #include "kv/feature/etcd/takeover/change_feed.h"
 #include "kv/feature/etcd/takeover/cutover.h"
@@ -14,6 +13,7 @@
 #include "kv/feature/etcd/takeover/forwarded_calls.h"
 #include "kv/feature/etcd/takeover/forwarder.h"
 #include "kv/feature/etcd/takeover/lease_mirror.h"
+#include "kv/feature/etcd/takeover/member_phase.h"
 #include "kv/feature/etcd/takeover/source_snapshot.h"
 #include "kv/model/errors.h"
 #include "kv/model/monotonic_time.h"
@@ -33,25 +33,27 @@ class EtcdTakeover final : public Takeover {
 
   RevisionFeed& feed() override { return local_; }
   raft::Group& group() override { return group_; }
-  api::Upstream& upstream() override { return calls_; }
+  ForwardedCalls& calls() override { return calls_; }
 
   void Start() override {
-    using enum api::BackgroundJob;
+    using enum MemberPhase;
     using enum Pace;
     using State = const FollowState&;
-    Repeat("cairn-follow", kCopyKeys, kPrompt, OnLeader([this](State) { return CopyKeys(); }));
-    Repeat("cairn-cutover", kCutover, kPrompt, OnLeader([this](State) { return cutover_.Run(); }));
-    Repeat("cairn-mirror", kCopyUsers, kPolling, OnLeader([this](State) { return auth_.Sync(); }));
-    Repeat("cairn-mirror", kCopyPasswords, kPolling,
+    Repeat("cairn-follow", {kEmpty, kFenced}, kPrompt, OnLeader([this](State) { return CopyKeys(); }));
+    Repeat("cairn-cutover", {kVerifying, kFinishing}, kPrompt,
+           OnLeader([this](State) { return cutover_.Run(); }));
+    Repeat("cairn-mirror", {kFollowing, kVerifying}, kPolling,
+           OnLeader([this](State) { return auth_.Sync(); }));
+    Repeat("cairn-mirror", {kFollowing, kFollowing}, kPolling,
            OnLeader([this](State state) { return MirrorPasswords(state); }));
-    Repeat("cairn-mirror", kCopyLeases, kPolling,
+    Repeat("cairn-mirror", {kFollowing, kFollowing}, kPolling,
            OnLeader([this](State state) { return MirrorLeasesAndCompaction(state); }));
     // These jobs run on every member, since the leader may be the one that cannot reach etcd.
-    Repeat("cairn-probe", kProbeEtcd, kEverySecond, [this](State) { return Probe(); });
-    Repeat("cairn-fence", kFenceTimeout, kEverySecond,
+    Repeat("cairn-probe", {kEmpty, kFenced}, kEverySecond, [this](State) { return Probe(); });
+    Repeat("cairn-fence", {kFenced, kFenced}, kEverySecond,
            [this](State state) { return fence_timeout_.Step(state, Trouble()); });
     // The request that raises a fence may arrive after its cut-over was cancelled.
-    Repeat("cairn-fence", kFenceCleanup, kPolling,
+    Repeat("cairn-fence", {kEmpty, kVerifying}, kPolling,
            [this](State state) { return RemoveCancelledFences(source_, state); });
   }
 
@@ -90,6 +92,10 @@ class EtcdTakeover final : public Takeover {
 
  private:
   enum class Pace : std::uint8_t { kPrompt, kEverySecond, kPolling };
+  struct Phases {
+    MemberPhase first;
+    MemberPhase last;
+  };
   using Clock = std::chrono::steady_clock;
   using Job = std::function<absl::Status(const FollowState&)>;
 
@@ -106,18 +112,19 @@ class EtcdTakeover final : public Takeover {
     };
   }
 
-  // The job gets the state for which the phase table admits it. Its commands apply only to that state.
-  void Repeat(const char* name, api::BackgroundJob row, Pace pace, Job job) {
+  // The job gets the state by which it is within its phases. Its commands apply only to that state.
+  void Repeat(const char* name, Phases phases, Pace pace, Job job) {
     ++running_jobs_;
-    threads_.emplace_back(name, [this, row, pace, job = std::move(job)] {
+    threads_.emplace_back(name, [this, phases, pace, job = std::move(job)] {
       absl::Duration pause;
       while (local_.Sleep(pause)) {
         const FollowState state = local_.state();
         if (state.phase == FollowPhase::kComplete) break;
         const absl::Time began = MonotonicNow();
-        const api::MemberPhase phase = api::MemberPhaseOf(state.phase, /*has_flag=*/true, local_.revision(),
-                                                          local_.database().auth()->revision);
-        const absl::Status status = api::Runs(row, phase) ? job(state) : absl::OkStatus();
+        const MemberPhase phase = MemberPhaseOf(state.phase, /*has_flag=*/true, local_.revision(),
+                                                local_.database().auth()->revision);
+        const absl::Status status =
+            phases.first <= phase && phase <= phases.last ? job(state) : absl::OkStatus();
         const bool failed = !status.ok() && status != errors::FollowConflict() && !local_.stopped();
         if (failed) Report(status, phase);
         pause = PauseAfter(pace, failed ? status : absl::OkStatus(), MonotonicNow() - began);
@@ -180,11 +187,11 @@ class EtcdTakeover final : public Takeover {
     return MirrorCompaction(local_, source_, local_.revision());
   }
 
-  void Report(const absl::Status& status, api::MemberPhase phase) {
+  void Report(const absl::Status& status, MemberPhase phase) {
     const std::string cause = EscapeInvalidUtf8(DescribeError(status));
     warning_.Log(cause);
     // These errors may name keys, and any client can read the status until etcd's users are copied.
-    const bool withheld = phase == api::MemberPhase::kEmpty && source_.has_credentials() &&
+    const bool withheld = phase == MemberPhase::kEmpty && source_.has_credentials() &&
                           (absl::IsFailedPrecondition(status) || absl::IsDataLoss(status));
     const absl::MutexLock lock(&mu_);
     trouble_ = withheld ? "etcd's data cannot be loaded: see this member's log" : cause;

@@ -5,13 +5,14 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/admin/metric_families.h"
-#include "kv/api/backend/upstream.h"
 #include "kv/apply/database.h"
 #include "kv/config/settings.h"
 #include "kv/feature/etcd/takeover/source_snapshot.h"
 #include "kv/tls/source.h"
 
 namespace cairn::kv::etcd::takeover {
+
+class ForwardedCalls;
 
 // All that a member runs for --follow-etcd (docs/internals/migration.md). Start() and Stop() are for its
 // owner's thread; the rest is thread-safe.
@@ -28,7 +29,7 @@ class Takeover {
   // The database must use the first, and the API the others.
   virtual RevisionFeed& feed() = 0;
   virtual raft::Group& group() = 0;
-  virtual api::Upstream& upstream() = 0;
+  virtual ForwardedCalls& calls() = 0;
 
   virtual void Start() = 0;
   // Fails all requests and joins the threads. Call it before the group stops.

@@ -7,10 +7,9 @@
 #include <vector>
 
 #include "cairn/repair.pb.h"
+#include "kv/integrity/damage.h"
 
 namespace cairn::kv::repair {
-
-inline constexpr char kRepairPath[] = "/cairn.kv.v1.Repair/Call";
 
 using Response = absl::StatusOr<v1::RepairResponse>;
 

@@ -11,10 +11,6 @@
 
 namespace cairn::kv::repair {
 
-bool HasQuorumWithout(const raft::MemberConfig& config, raft::NodeId self) {
-  return raft::QuorumAgrees(config, [self](raft::NodeId voter) { return voter != self; });
-}
-
 std::vector<std::string> PeerUrlsWithout(const Members& members, raft::NodeId self) {
   std::vector<std::string> urls;
   for (const MemberInfo& member : members.members) {

@@ -18,9 +18,6 @@ struct RepairSource {
   bool relies_on_copies = false;  // Without the unconfirmed copies, no quorum has that digest.
 };
 
-// Whether the voters other than `self` are enough for a quorum.
-bool HasQuorumWithout(const raft::MemberConfig& config, raft::NodeId self);
-
 std::vector<std::string> PeerUrlsWithout(const Members& members, raft::NodeId self);
 
 // Finds a member whose digest a quorum of healthy voters confirms. Unavailable: there is none now.

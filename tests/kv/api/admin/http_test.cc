@@ -345,7 +345,7 @@ TEST_F(Http, MetricsAreThereFromTheStart) {
        }) {
     EXPECT_NE(http_response.find("\n" + line), std::string::npos) << line;
   }
-  for (const MethodInfo& method : Methods()) {
+  for (const Method& method : Methods()) {
     const std::string labels = "{grpc_type=\"" + std::string(RpcTypeName(method.type)) +
                                "\",grpc_service=\"" + std::string(method.service) + "\",grpc_method=\"" +
                                std::string(method.name) + "\"";

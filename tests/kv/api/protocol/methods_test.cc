@@ -49,15 +49,15 @@ std::set<std::string> DefinedMethods() {
 
 TEST(Methods, AreThoseOfTheDefinitionsWithTheirShapes) {
   std::set<std::string> listed;
-  for (const MethodInfo& method : Methods()) {
-    listed.insert(method.Path() + " " + std::string(RpcTypeName(method.type)));
+  for (const Method& method : Methods()) {
+    listed.insert(method.path + " " + std::string(RpcTypeName(method.type)));
   }
   EXPECT_EQ(listed, DefinedMethods());
 }
 
 TEST(Methods, EachHasARowInTheAccessTable) {
   for (MethodIndex i = 0; i < kMethods; ++i)
-    EXPECT_NE(RuleFor(i).level, AccessLevel::kUnlisted) << Methods()[i].Path();
+    EXPECT_NE(RuleFor(i).level, AccessLevel::kUnlisted) << Methods()[i].path;
   EXPECT_EQ(RuleFor(Surface::kPeerRpc, "/etcdserverpb.KV/Range").level, AccessLevel::kUnlisted);
   EXPECT_EQ(RuleFor(Surface::kHttp, "/metrics/more").level, AccessLevel::kUnlisted);
 }
@@ -74,7 +74,7 @@ TEST(Methods, WithoutARowOrARequirementAreDenied) {
 }
 
 TEST(Methods, AreFoundByPath) {
-  for (MethodIndex i = 0; i < kMethods; ++i) EXPECT_EQ(FindMethod(Methods()[i].Path()), i);
+  for (MethodIndex i = 0; i < kMethods; ++i) EXPECT_EQ(FindMethod(Methods()[i].path), i);
   EXPECT_EQ(FindMethod("/etcdserverpb.KV/Get"), std::nullopt);
   EXPECT_EQ(FindMethod(""), std::nullopt);
 }

@@ -289,12 +289,12 @@ TEST_F(Services, EveryMethodIsImplemented) {
   status.config = members_->config;
   group_.SetStatus(status);
   Start();
-  for (const MethodInfo& method : Methods()) {
+  for (const Method& method : Methods()) {
     // These wait for requests, or for what there is to tell.
     const bool waits = method.name == "LeaseKeepAlive" || method.name == "Observe" || method.name == "Watch";
     if (waits || method.name == "Snapshot" || method.service == "grpc.health.v1.Health") continue;
     if (method.name == "Digest") continue;  // Ours, and the node's: there is none behind this server.
-    EXPECT_NE(Call(method.Path()).error_code(), grpc::StatusCode::UNIMPLEMENTED) << method.Path();
+    EXPECT_NE(Call(method.path).error_code(), grpc::StatusCode::UNIMPLEMENTED) << method.path;
   }
 }
 
