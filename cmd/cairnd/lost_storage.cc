@@ -19,14 +19,13 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/peer/offline_server.h"
+#include "kv/assembly/phase.h"
 #include "kv/config/environment.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/locked_directory.h"
 #include "kv/datadir/member_folder.h"
-#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/model/text.h"
-#include "kv/node/node_options.h"
+#include "kv/node/ports.h"
 #include "kv/node/supervision/report_exchange.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/tls/issue.h"
@@ -39,7 +38,7 @@ namespace fs = std::filesystem;
 
 constexpr char kLostDirectoryVariable[] = "CAIRN_LOST_DIRECTORY";
 constexpr char kLostClusterVariable[] = "CAIRN_LOST_CLUSTER";
-constexpr char kWaitsForData[] = "the member's data is gone, and a restart could found an empty cluster";
+using assembly::kWaitsForData;
 constexpr std::chrono::seconds kLossPollInterval{1};  // That of the peers' StorageGuard.
 
 char** program_arguments = nullptr;
@@ -88,43 +87,19 @@ FileSizes ListMemberFiles(const Settings& settings) {
   return sizes;
 }
 
-// A failed liveness probe would cause the restart. Older manifests for etcd probe /health. /metrics
-// fails, so that monitoring reports the member as down.
-api::HttpResponse RespondWithoutData(const api::HttpRequest& request) {
-  const bool is_liveness =
-      request.path == "/health" && (request.Header("user-agent").starts_with("kube-probe/") ||
-                                    request.QueryValues("serializable") == std::vector<std::string>{"true"});
-  return repair::OfflineProbes::Health(is_liveness ? "" : kWaitsForData);
+// Sets `called` whenever a running member of the cluster probes this process. Null without --self-managed.
+absl::StatusOr<std::unique_ptr<Ports::PeerService>> OpenWaitingPorts(const Settings& settings, Ports& ports,
+                                                                     raft::ClusterId cluster,
+                                                                     std::atomic<bool>& called) {
+  ports.Announce(*assembly::AbsenceIn(assembly::AwaitingData()));
+  CAIRN_RETURN_IF_ERROR(ports.Open());
+  if (!settings.self_managed) return nullptr;
+  const auto serve = [&called, cluster](const v1::MemberProbe& caller) -> absl::StatusOr<v1::MemberProbe> {
+    if (caller.state() == v1::MemberProbe::RUNNING && caller.cluster() == cluster.value()) called = true;
+    return absl::UnavailableError(kWaitsForData);
+  };
+  return ports.ServePeers<v1::MemberProbe>(kProbePath, serve, absl::UnavailableError(kWaitsToJoin));
 }
-
-// The ports of the waiting process. To its peers it is a member that may have data and does not respond, so
-// self-managed ones found no cluster without it.
-class WaitingPorts {
- public:
-  absl::Status Open(const Settings& settings, raft::ClusterId cluster) {
-    CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings));
-    probes_.emplace(ListeningApiOptionsOf(settings, Resources(), tls_), RespondWithoutData);
-    if (!settings.self_managed) return absl::OkStatus();
-    peers_.RejectOtherCallsWith(absl::UnavailableError(kWaitsToJoin));
-    return peers_.Start<v1::MemberProbe>(
-        PeerListenerOf(settings.listen_peer_urls, tls_.peer()), kProbePath,
-        [this, cluster](const v1::MemberProbe& caller) -> absl::StatusOr<v1::MemberProbe> {
-          if (caller.state() == v1::MemberProbe::RUNNING && caller.cluster() == cluster.value())
-            called_ = true;
-          return absl::UnavailableError(kWaitsForData);
-        });
-  }
-
-  void ReloadTls() { static_cast<void>(tls_.Step(std::chrono::steady_clock::now())); }
-  // Whether a running member of the cluster has called since the last time.
-  bool TakeCall() { return called_.exchange(false); }
-
- private:
-  std::atomic<bool> called_ = false;
-  NodeTls tls_;
-  std::optional<repair::OfflineProbes> probes_;
-  api::OfflinePeerServer peers_;
-};
 
 void ReportLoss(const Settings& settings) {
   LogError(fmt::format("waiting: {}", kWaitsForData),
@@ -178,9 +153,11 @@ void KeepOutOfDirectories(Settings& settings) {
 
 void AwaitHarmlessRestart(const Settings& settings, raft::ClusterId cluster, StopSignal& stop) {
   if (!SettingsCanFound(settings)) return;
-  WaitingPorts ports;
-  if (const absl::Status open = ports.Open(settings, cluster); !open.ok())
-    LogWarning("cannot open the ports", {{"reason", std::string(MessageOf(open))}});
+  Ports ports(settings);
+  std::atomic<bool> called = false;
+  const auto service = OpenWaitingPorts(settings, ports, cluster, called);
+  if (!service.ok())
+    LogWarning("cannot open the ports", {{"reason", std::string(MessageOf(service.status()))}});
   FileSizes previous;
   bool reported = false;
   for (std::uint64_t polls = 0; SettingsCanFound(settings); ++polls) {
@@ -190,7 +167,8 @@ void AwaitHarmlessRestart(const Settings& settings, raft::ClusterId cluster, Sto
     previous = std::move(current);
     // A peer that has lost its storage at the same moment calls for one more interval. The second is a
     // margin.
-    if (ports.TakeCall() && polls > 2) return LogInfo("exiting, so that a restart joins the running cluster");
+    if (called.exchange(false) && polls > 2)
+      return LogInfo("exiting, so that a restart joins the running cluster");
     if (previous.empty() && !std::exchange(reported, true)) ReportLoss(settings);
     if (stop.TakeHangup()) ReopenLog(settings.log).IgnoreError();  // The previous outputs stay.
     ports.ReloadTls();

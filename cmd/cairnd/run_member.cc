@@ -10,20 +10,26 @@
 #include <cstdlib>
 #include <thread>
 #include <utility>
+#include <variant>
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/lost_storage.h"
 #include "cmd/cairnd/test_clock.h"
 #include "kv/assembly/await_admission.h"
 #include "kv/assembly/features.h"
-#include "kv/assembly/node_conversion.h"
+#include "kv/assembly/found_from_backup.h"
+#include "kv/assembly/phase.h"
+#include "kv/assembly/preflight/preflight.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/former_member.h"
 #include "kv/datadir/member_folder.h"
 #include "kv/datadir/storage_guard.h"
+#include "kv/feature/etcd/swap/conversion.h"
 #include "kv/membership/force_new_cluster.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/node/node.h"
+#include "kv/node/node_options.h"
+#include "kv/node/ports.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -32,6 +38,9 @@
 
 namespace cairn::kv::node {
 namespace {
+
+using assembly::Outcome;
+using assembly::Phase;
 
 constexpr std::chrono::milliseconds kStep{100};
 constexpr std::chrono::milliseconds kStopTimeout{8000};  // Docker kills after 10 s.
@@ -82,39 +91,38 @@ class StartTimeoutExtension {
   Thread thread_{Thread::kInheritedName, [this](const std::stop_token& stop) { Run(stop); }};
 };
 
+// Carries out the phases that NextPhase() chooses.
 class MemberRunner {
  public:
   MemberRunner(Settings settings, StopSignal& stop) : settings_(std::move(settings)), stop_(stop) {}
 
-  absl::Status PrepareDirectory() {
-    const files::ScopedNeed need(files::Need::kVital);
-    settings_.log_directory = given_log_directory_;
-    CAIRN_RETURN_IF_ERROR(FormerMember::Resume(settings_.data_directory));
-    IgnoreRepeatedForce(settings_);
-    std::optional<StartTimeoutExtension> extension;
-    return assembly::ConvertEtcdDirectory(
-        settings_, resources_, [&extension] { extension.emplace("Converting etcd's data directory"); });
-  }
-
-  // Starts the member and runs it until it stops. Returns the exit code, or nullopt to restart it.
-  std::optional<int> RunOnce();
-
-  // Does not return if the member's data has gone while no StorageGuard existed.
-  void CheckDataRemains();
+  int Run();  // Returns the exit code.
 
  private:
+  Outcome Do(const assembly::Converting& phase);
+  Outcome Do(const assembly::Inspecting& phase);
+  Outcome Do(const assembly::Joining& phase);
+  Outcome Do(const assembly::Restoring& phase);
+  Outcome Do(const assembly::Starting& phase);
+  Outcome Do(const assembly::Serving& phase);
+  Outcome Do(const assembly::Repairing& phase);
+  Outcome Do(const assembly::AwaitingData& /*phase*/) { AbandonStorage(); }
+  static Outcome Do(const assembly::Exiting& /*phase*/) { std::unreachable(); }
+
+  [[nodiscard]] assembly::Facts facts() const;
+  [[nodiscard]] bool StopNodeBefore(const Phase& next, const absl::Status& ended);
+  int Exit(const absl::Status& reason);
   void RecordCluster();
-  [[nodiscard]] bool has_had_data() const { return cluster_ != 0; }
+  [[nodiscard]] bool HasLostData() const {
+    return cluster_ != 0 && !DataDirectory::HoldsMember(settings_.data_directory);
+  }
   [[noreturn]] void AbandonStorage();
-  absl::StatusOr<std::optional<AdmittedMember>> Admit();
-  std::optional<int> RejoinOrFail(const assembly::RejoinCause& cause);
-  std::optional<int> LookAgain(const absl::Status& change);
+  absl::Status PrepareDirectory();
   absl::Status Serve(Node& node);
   void UpdateMemberFolder();
   void OnFatal(const absl::Status& status);
   absl::Status TakeFatal();
   int Shutdown(Node& node, const absl::Status& reason);
-  std::optional<int> Repair(const Damage& damage, repair::IfRepairFails if_fails);
 
   Settings settings_;
   const std::string given_log_directory_ = settings_.log_directory;
@@ -127,13 +135,61 @@ class MemberRunner {
   RepairHistory repairs_ = ReadRepairHistory(settings_.data_directory);
   std::optional<std::uint64_t> repairs_at_last_failure_;
   std::optional<Damage> repairable_;
-  assembly::RejoinCause rejoin_cause_;
+
   bool awaits_first_run_ = false;           // It has joined, and not started since.
   std::atomic<std::uint64_t> cluster_ = 0;  // Of the last data that this process has had.
   std::atomic<bool> is_stopping_ = false;
   absl::Mutex mu_;
   absl::Status fatal_ ABSL_GUARDED_BY(mu_);
+  Ports ports_{settings_};
+  std::unique_ptr<Node> node_;  // Set while Serving.
 };
+
+int MemberRunner::Run() {
+  Phase phase = assembly::Converting();
+  absl::Status ended;
+  while (!std::holds_alternative<assembly::Exiting>(phase)) {
+    // Before the node stops, so that new connections need not wait for that.
+    if (const std::optional<Absence> absence = assembly::AbsenceIn(phase)) {
+      ports_.Announce(*absence);
+      if (node_ != nullptr && !StopNodeBefore(phase, ended)) return kExitOk;
+    }
+    const Outcome outcome = std::visit([this](const auto& each) { return this->Do(each); }, phase);
+    phase = assembly::NextPhase(phase, outcome, facts());
+    ended = outcome.status;
+  }
+  return Exit(std::get<assembly::Exiting>(phase).reason);
+}
+
+assembly::Facts MemberRunner::facts() const {
+  return {.self_managed = settings_.self_managed,
+          .self_repair = settings_.self_repair,
+          .restores = settings_.restore.has_value(),
+          .forces_new_cluster = settings_.force_new_cluster,
+          .awaits_first_run = awaits_first_run_,
+          .failed_since_repair = repairs_at_last_failure_ == repairs_.completed};
+}
+
+// Returns false if a signal has come.
+bool MemberRunner::StopNodeBefore(const Phase& next, const absl::Status& ended) {
+  const bool has_failed = std::holds_alternative<assembly::Repairing>(next) && !ended.ok();
+  if (has_failed) repairs_at_last_failure_ = repairs_.completed;
+  node_->Stop(has_failed ? std::chrono::milliseconds(0) : kStopTimeout)
+      .IgnoreError();  // A damaged store may not flush.
+  node_.reset();
+  TakeFatal().IgnoreError();
+  return stop_.Reset();
+}
+
+int MemberRunner::Exit(const absl::Status& reason) {
+  ports_.Close();
+  const int code = node_ != nullptr ? Shutdown(*node_, reason) : FailToStart(reason);
+  node_.reset();
+  // The data may have gone while no StorageGuard existed. A member that has just joined has set it aside
+  // itself.
+  if (code == kExitFailed && !awaits_first_run_ && HasLostData()) AbandonStorage();
+  return code;
+}
 
 void MemberRunner::RecordCluster() {
   const auto owner = LockedDirectory::OwnerOf(settings_.data_directory);
@@ -151,90 +207,90 @@ void MemberRunner::AbandonStorage() {
   std::_Exit(kExitFailed);
 }
 
-void MemberRunner::CheckDataRemains() {
-  // A member that has just joined has set its data aside itself.
-  if (has_had_data() && !awaits_first_run_ && !DataDirectory::HoldsMember(settings_.data_directory))
-    AbandonStorage();
+// In a converted directory, points the settings to the Raft log, which cannot share etcd's --wal-dir.
+absl::Status MemberRunner::PrepareDirectory() {
+  const files::ScopedNeed need(files::Need::kVital);
+  settings_.log_directory = given_log_directory_;
+  CAIRN_RETURN_IF_ERROR(FormerMember::Resume(settings_.data_directory));
+  IgnoreRepeatedForce(settings_);
+  std::optional<StartTimeoutExtension> extension;
+  const auto before_conversion = [&] {
+    extension.emplace("Converting etcd's data directory");
+    return assembly::CheckBeforeSwap(settings_, assembly::PortUse::kFree);
+  };
+  const etcd::swap::SwapEnvironment environment{.ports = ports_,
+                                                .database = DatabaseOptionsOf(settings_, resources_)};
+  CAIRN_ASSIGN_OR_RETURN(settings_.log_directory,
+                         etcd::swap::PrepareDirectory(settings_, environment, before_conversion));
+  return absl::OkStatus();
 }
 
-absl::StatusOr<std::optional<AdmittedMember>> MemberRunner::Admit() {
-  if (!settings_.self_managed) return std::nullopt;
+Outcome MemberRunner::Do(const assembly::Converting& phase) {
+  if (!phase.change.ok()) {
+    LogWarning("the directories have changed, so this member looks at them again",
+               {{"evidence", std::string(MessageOf(phase.change))}});
+    ports_.Close();  // A unix socket may have been in them.
+    std::this_thread::sleep_for(kSettleTime);
+    repairs_ = ReadRepairHistory(settings_.data_directory);
+  }
+  return {.status = PrepareDirectory()};
+}
+
+Outcome MemberRunner::Do(const assembly::Inspecting& /*phase*/) {
+  const bool lost_data = HasLostData();
+  settings_.joins |= lost_data;
+  if (!lost_data) RecordCluster();
+  return {.status = CheckNotACopy(settings_.data_directory), .lost_data = lost_data};
+}
+
+Outcome MemberRunner::Do(const assembly::Joining& phase) {
   const files::ScopedNeed need(files::Need::kVital);
   const StartTimeoutExtension extension("Waiting to join the cluster");
-  CAIRN_ASSIGN_OR_RETURN(std::optional<AdmittedMember> admission,
-                         assembly::AwaitAdmission(settings_, resources_, std::exchange(rejoin_cause_, {})));
-  if (admission) {
-    cluster_ = admission->bootstrap.cluster.value();
+  const absl::StatusOr<Outcome> outcome = assembly::AwaitAdmission(settings_, ports_, phase.cause);
+  if (!outcome.ok()) return {.status = outcome.status()};
+  if (outcome->admission) {
+    cluster_ = outcome->admission->bootstrap.cluster.value();
     settings_.force_new_cluster = false;
     settings_.grow_to = 0;  // It must not undo a later shrink.
     repairs_ = {};
     awaits_first_run_ = true;
   }
-  return admission;
+  return *outcome;
 }
 
-// If even a new directory does not start, further IDs would not help.
-std::optional<int> MemberRunner::RejoinOrFail(const assembly::RejoinCause& cause) {
-  if (!assembly::CanRejoinAfter(cause.status, settings_) || settings_.force_new_cluster || awaits_first_run_)
-    return FailToStart(cause.status);
-  rejoin_cause_ = cause;
-  return std::nullopt;
+Outcome MemberRunner::Do(const assembly::Restoring& /*phase*/) {
+  const files::ScopedNeed need(files::Need::kVital);
+  const StartTimeoutExtension extension("Restoring the cluster's data");
+  return {.status = assembly::FoundFromBackup(settings_)};
 }
 
-// The member has served nothing from the previous directories.
-std::optional<int> MemberRunner::LookAgain(const absl::Status& change) {
-  LogWarning("the directories have changed, so this member looks at them again",
-             {{"evidence", std::string(MessageOf(change))}});
-  std::this_thread::sleep_for(kSettleTime);
-  repairs_ = ReadRepairHistory(settings_.data_directory);
-  const absl::Status prepared = PrepareDirectory();
-  return prepared.ok() ? std::nullopt : std::optional(FailToStart(prepared));
-}
-
-std::optional<int> MemberRunner::RunOnce() {
-  // A process that has had data founds no cluster, whatever has happened to its directories since.
-  if (has_had_data() && !DataDirectory::HoldsMember(settings_.data_directory)) {
-    if (!settings_.self_managed) AbandonStorage();
-    settings_.joins = true;
-  }
-  RecordCluster();
-  if (const absl::Status own = CheckNotACopy(settings_.data_directory);
-      !own.ok() && !settings_.force_new_cluster && rejoin_cause_.status.ok())
-    return FailToStart(own);
-  const absl::StatusOr<std::optional<AdmittedMember>> admission = Admit();
-  if (IsStorageReplaced(admission.status())) return LookAgain(admission.status());
-  if (!admission.ok()) return FailToStart(admission.status());
+Outcome MemberRunner::Do(const assembly::Starting& phase) {
   repairable_.reset();
   absl::StatusOr<std::unique_ptr<Node>> node =
-      Node::Start(settings_, resources_, clock_, assembly::MakeFeatures(repairs_, repairable_), *admission,
-                  [this](const absl::Status& status) { OnFatal(status); });
-  if (!node.ok()) {
-    const std::optional<Damage> damage = DamageOf(node.status());
-    if (!damage) return RejoinOrFail({.status = node.status()});
-    if (settings_.self_repair && !settings_.force_new_cluster)
-      return Repair(*damage, repair::IfRepairFails::kRetry);
-    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, kDamageAdvice)));
-  }
+      Node::Start(settings_, resources_, clock_, ports_, assembly::MakeFeatures(repairs_, repairable_),
+                  phase.admission, std::bind_front(&MemberRunner::OnFatal, this));
+  if (!node.ok()) return {.status = node.status()};
+  node_ = *std::move(node);
   settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
   awaits_first_run_ = false;
   RecordCluster();
-  const absl::Status ended = Serve(**node);
-  if (ended.ok()) UpdateMemberFolder();
-  const std::optional<Damage> damage = ended.ok() ? repairable_ : DamageOf(ended);
-  const bool rejoins = !damage && assembly::CanRejoinAfter(ended, settings_);
-  if (!rejoins && (!damage || !settings_.self_repair)) return Shutdown(**node, ended);
+  return {};
+}
 
-  (*node)
-      ->Stop(ended.ok() || rejoins ? kStopTimeout : std::chrono::milliseconds(0))
-      .IgnoreError();  // A damaged store may not flush.
-  node->reset();
-  TakeFatal().IgnoreError();
-  if (!stop_.Reset()) return kExitOk;
-  if (rejoins) return RejoinOrFail({.status = ended, .was_running = true});
-  // Quarantine turns off compactions, which may avoid the failure. A second one shows that it does not.
-  const bool failed_again =
-      !ended.ok() && std::exchange(repairs_at_last_failure_, repairs_.completed) == repairs_.completed;
-  return Repair(*damage, failed_again ? repair::IfRepairFails::kRetry : repair::IfRepairFails::kQuarantine);
+Outcome MemberRunner::Do(const assembly::Serving& /*phase*/) {
+  const absl::Status ended = Serve(*node_);
+  if (ended.ok()) UpdateMemberFolder();
+  return {.status = ended, .repairable = repairable_};
+}
+
+Outcome MemberRunner::Do(const assembly::Repairing& phase) {
+  const files::ScopedNeed need(files::Need::kVital);
+  PinnedPaths locks;
+  for (const std::string& directory : {settings_.data_directory, settings_.log_directory})
+    locks.Add(directory + "/LOCK");
+  const StorageGuard guard(std::move(locks), std::bind_front(&MemberRunner::OnFatal, this));
+  return {.status = repair::RepairOffline(settings_, ports_, DatabaseOptionsOf(settings_, resources_),
+                                          phase.damage, phase.if_fails, repairs_)};
 }
 
 absl::Status MemberRunner::Serve(Node& node) {
@@ -253,7 +309,7 @@ absl::Status MemberRunner::Serve(Node& node) {
       UpdateMemberFolder();
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
-      if (assembly::CanRejoinAfter(step, settings_)) return step;
+      if (assembly::CanRejoinAfter(step, facts())) return step;
       LogError(
           IsRemovalError(step) ? "this member was removed from the cluster" : "this member cannot continue",
           {{"reason", std::string(MessageOf(step))}});
@@ -314,26 +370,11 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
                                                                                                : kExitFailed;
 }
 
-std::optional<int> MemberRunner::Repair(const Damage& damage, repair::IfRepairFails if_fails) {
-  const files::ScopedNeed need(files::Need::kVital);
-  PinnedPaths locks;
-  for (const std::string& directory : {settings_.data_directory, settings_.log_directory})
-    locks.Add(directory + "/LOCK");
-  const StorageGuard guard(std::move(locks), [this](const absl::Status& replaced) { OnFatal(replaced); });
-  const absl::Status status = assembly::RepairMember(settings_, resources_, damage, if_fails, repairs_);
-  return status.ok() ? std::nullopt : RejoinOrFail({.status = status});
-}
-
 }  // namespace
 
 int RunMember(const Settings& settings, StopSignal& stop) {
   files::WaitForSpace(ReportWaitForSpace);
-  MemberRunner runner(settings, stop);
-  if (const absl::Status prepared = runner.PrepareDirectory(); !prepared.ok()) return FailToStart(prepared);
-  std::optional<int> exit_code;
-  while (!exit_code) exit_code = runner.RunOnce();
-  if (exit_code == kExitFailed) runner.CheckDataRemains();
-  return *exit_code;
+  return MemberRunner(settings, stop).Run();
 }
 
 }  // namespace cairn::kv::node

@@ -5,6 +5,6 @@ cairn_library(cairn_preflight
   PCH grpc)
 
 cairn_library(cairn_assembly
-  SOURCES await_admission.cc features.cc found_from_backup.cc node_conversion.cc
+  SOURCES await_admission.cc features.cc found_from_backup.cc phase.cc
   DEPS cairn_features cairn_preflight cairn_takeover
   PCH grpc)

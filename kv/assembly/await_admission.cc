@@ -16,8 +16,6 @@
 
 #include "cairn/enrollment.pb.h"
 #include "kv/api/admin/metric_families.h"
-#include "kv/api/peer/offline_server.h"
-#include "kv/assembly/found_from_backup.h"
 #include "kv/assembly/preflight/preflight.h"
 #include "kv/config/make_settings.h"
 #include "kv/datadir/checksummed_file.h"
@@ -26,12 +24,10 @@
 #include "kv/datadir/repair_files.h"
 #include "kv/feature/etcd/takeover/part.h"
 #include "kv/feature/recovery/backup/restored_directory.h"
-#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/membership/lineage_file.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/model/cluster_version.h"
-#include "kv/node/node_options.h"
 #include "kv/node/supervision/report_exchange.h"
 #include "kv/store/schema/schema.h"
 #include "kv/supervisor/joiner.h"
@@ -119,33 +115,34 @@ Joiner::Options JoinerOptionsOf(const Settings& settings, const FormerMember& fo
 }
 
 // How a wait has ended.
-struct Outcome {
+struct WaitResult {
   std::optional<AdmittedMember> admission = {};  // If empty, the member starts without an admission.
   Joiner::Plan plan = {};
-  bool founds = false;
 };
 
 // A process that has no member yet. It serves probes on all its ports, and drives a Joiner.
 class WaitingMember {
  public:
-  WaitingMember(const Settings& settings, const FormerMember& former, const RejoinCause& cause);
+  WaitingMember(const Settings& settings, node::Ports& ports, const FormerMember& former,
+                const RejoinCause& cause);
 
-  absl::StatusOr<Outcome> Run(const node::Resources& resources);
+  absl::StatusOr<WaitResult> Run();
 
  private:
   absl::StatusOr<v1::MemberProbe> Probe(const v1::MemberProbe& caller);
-  api::HttpResponse RespondToHttp(const api::HttpRequest& request);
+
   [[nodiscard]] Joiner CopyJoiner();
   [[nodiscard]] Joiner::Space MeasureSpace() const;
-  absl::StatusOr<Outcome> Attempt(std::chrono::milliseconds waited);
+  absl::StatusOr<WaitResult> Attempt(std::chrono::milliseconds waited);
   absl::StatusOr<AdmittedMember> EnrollAt(const std::string& url, raft::ClusterId cluster);
   void Report(const std::string& reason, std::chrono::milliseconds waited);
 
   const Settings& settings_;
+  node::Ports& ports_;
   const FormerMember& former_;
   const bool may_retry_;  // The former member's files may still be usable.
   const JoinCredentials credentials_{settings_};
-  node::NodeTls tls_;
+
   v1::EnrollRequest request_;  // Constant while the ports are open.
   std::optional<PeerCaller> caller_;
   std::set<std::string> recorded_contacts_;
@@ -155,11 +152,12 @@ class WaitingMember {
 
   absl::Mutex mu_;
   Joiner joiner_ ABSL_GUARDED_BY(mu_);
-  std::string reason_ ABSL_GUARDED_BY(mu_) = "asking the other members";
 };
 
-WaitingMember::WaitingMember(const Settings& settings, const FormerMember& former, const RejoinCause& cause)
+WaitingMember::WaitingMember(const Settings& settings, node::Ports& ports, const FormerMember& former,
+                             const RejoinCause& cause)
     : settings_(settings),
+      ports_(ports),
       former_(former),
       may_retry_(cause.was_running && IsRemovalError(cause.status) && former.can_start()),
       joiner_(JoinerOptionsOf(settings, former)) {
@@ -196,17 +194,6 @@ absl::StatusOr<v1::MemberProbe> WaitingMember::Probe(const v1::MemberProbe& call
   return response;
 }
 
-api::HttpResponse WaitingMember::RespondToHttp(const api::HttpRequest& request) {
-  if (request.path != "/metrics") {
-    const absl::MutexLock lock(&mu_);
-    return repair::OfflineProbes::Health("waiting to join the cluster: " + reason_);
-  }
-  api::MetricFamilies metrics;
-  metrics.Gauge("cairn_membership_waiting", node::kWaitingMetricHelp, 1);
-  return {
-      .content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics.Serialize(), .headers = {}};
-}
-
 Joiner WaitingMember::CopyJoiner() {
   const absl::MutexLock lock(&mu_);
   return joiner_;
@@ -221,7 +208,7 @@ Joiner::Space WaitingMember::MeasureSpace() const {
           .former = BytesBelow(data + "/store") + BytesBelow(data + "/log")};
 }
 
-absl::StatusOr<Outcome> WaitingMember::Attempt(std::chrono::milliseconds waited) {
+absl::StatusOr<WaitResult> WaitingMember::Attempt(std::chrono::milliseconds waited) {
   const Joiner before = CopyJoiner();
   v1::MemberProbe probe = before.own();
   probe.set_secret_fingerprint(credentials_.Fingerprint().value_or(0));
@@ -245,9 +232,9 @@ absl::StatusOr<Outcome> WaitingMember::Attempt(std::chrono::milliseconds waited)
           round, [](const auto& each) { return each.second.ok() && !each.second->leader_urls().empty(); }))
     leader_seen_ = waited;
   // The peer that reported the removal may have been restored since, as this member was.
-  if (may_retry_ && waited - leader_seen_ >= Timing::kSilenceAtOtherUrl) return Outcome();
+  if (may_retry_ && waited - leader_seen_ >= Timing::kSilenceAtOtherUrl) return WaitResult();
 
-  Outcome outcome;
+  WaitResult outcome;
   CAIRN_ASSIGN_OR_RETURN(outcome.plan, joiner.Decide(round, waited, MeasureSpace()));
   if (outcome.plan.leader_urls.empty()) return outcome;
   absl::StatusOr<AdmittedMember> admitted;
@@ -283,30 +270,29 @@ void WaitingMember::Report(const std::string& reason, std::chrono::milliseconds 
   const bool is_usual = waited < Timing::kGrace;
   if (logged_.emplace(reason, is_usual ? Timing::kGrace : waited + Timing::kRepeatWarning).second)
     (is_usual ? LogInfo : LogWarning)("waiting to join the cluster", {{"reason", reason}});
-  const absl::MutexLock lock(&mu_);
-  reason_ = reason;
+  ports_.SetDetail(reason);
 }
 
-absl::StatusOr<Outcome> WaitingMember::Run(const node::Resources& resources) {
+absl::StatusOr<WaitResult> WaitingMember::Run() {
   CAIRN_RETURN_IF_ERROR(credentials_.CheckUsable(/*auth_enabled=*/false));
-  CAIRN_ASSIGN_OR_RETURN(tls_, node::NodeTls::Open(settings_));
-  caller_.emplace(tls_.outbound());
+  CAIRN_RETURN_IF_ERROR(ports_.OpenTls());
+  caller_.emplace(ports_.tls().outbound());
   CAIRN_RETURN_IF_ERROR(CheckSettingsBeforeJoining(settings_));
-  api::OfflinePeerServer server;
-  server.RejectOtherCallsWith(absl::UnavailableError(node::kWaitsToJoin));
-  CAIRN_RETURN_IF_ERROR(
-      Annotate(server.Start<v1::MemberProbe>(node::PeerListenerOf(settings_.listen_peer_urls, tls_.peer()),
-                                             node::kProbePath, std::bind_front(&WaitingMember::Probe, this)),
-               "peer port"));
-  const repair::OfflineProbes probes(node::ListeningApiOptionsOf(settings_, resources, tls_),
-                                     std::bind_front(&WaitingMember::RespondToHttp, this));
-  CAIRN_RETURN_IF_ERROR(Annotate(probes.listening(), "client port"));
+  ports_.SetDetail("asking the other members");
+  ports_.SetMetrics(
+      [](api::MetricFamilies& out) { out.Gauge("cairn_membership_waiting", node::kWaitingMetricHelp, 1); });
+  CAIRN_RETURN_IF_ERROR(ports_.Open());
+  CAIRN_ASSIGN_OR_RETURN(
+      const auto service,
+      ports_.ServePeers<v1::MemberProbe>(node::kProbePath, std::bind_front(&WaitingMember::Probe, this),
+                                         absl::UnavailableError(node::kWaitsToJoin)));
+
   const auto began = std::chrono::steady_clock::now();
   while (true) {
     const auto now = std::chrono::steady_clock::now();
     const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(now - began);
-    static_cast<void>(tls_.Step(now));
-    absl::StatusOr<Outcome> result = Attempt(waited);
+    ports_.ReloadTls();
+    absl::StatusOr<WaitResult> result = Attempt(waited);
     if (result.ok() || absl::IsPermissionDenied(result.status()) || IsStorageReplaced(result.status()))
       return result;
     Report(std::string(MessageOf(result.status())), waited);
@@ -315,15 +301,14 @@ absl::StatusOr<Outcome> WaitingMember::Run(const node::Resources& resources) {
 }
 
 // Holds the lock on the directories.
-absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, const node::Resources& resources,
-                                     const RejoinCause& cause) {
+absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, node::Ports& ports, const RejoinCause& cause) {
   CAIRN_ASSIGN_OR_RETURN(const FormerMember former,
                          FormerMember::Open(settings.data_directory, settings.log_directory));
   if (cause.status.ok() && former.can_start()) return Outcome();
   if (!former.has_past())
     CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings.data_directory, settings.log_directory,
                                                          settings.etcd_directory));
-  WaitingMember waiting(settings, former, cause);
+  WaitingMember waiting(settings, ports, former, cause);
   if (former.has_past()) {
     const std::string why(IsRemovalError(cause.status) ? "it was removed"
                           : cause.status.ok()          ? "its identity or its log is missing or damaged"
@@ -331,7 +316,7 @@ absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, const node::Resou
     LogWarning("this member joins again under a new ID; its files stay until a leader admits it",
                {{"cause", why}});
   }
-  CAIRN_ASSIGN_OR_RETURN(Outcome outcome, waiting.Run(resources));
+  CAIRN_ASSIGN_OR_RETURN(const WaitResult outcome, waiting.Run());
   if (!outcome.admission && former.can_start()) {
     LogInfo("no leader confirms the removal, so this member starts on its files again");
     return Outcome();
@@ -358,25 +343,18 @@ absl::StatusOr<Outcome> AwaitOutcome(const Settings& settings, const node::Resou
     LogWarning("the former member's files are kept; delete them when they are no longer needed",
                {{"directory", folder}});
   }
-  return outcome;
+  return Outcome{.admission = outcome.admission};
 }
 
 }  // namespace
 
-bool CanRejoinAfter(const absl::Status& status, const Settings& settings) {
-  return settings.self_managed && (IsRemovalError(status) || IsIdentityLost(status) ||
-                                   (absl::IsDataLoss(status) && settings.self_repair));
-}
-
-absl::StatusOr<std::optional<AdmittedMember>> AwaitAdmission(const Settings& settings,
-                                                             const node::Resources& resources,
-                                                             const RejoinCause& cause) {
+absl::StatusOr<Outcome> AwaitAdmission(const Settings& settings, node::Ports& ports,
+                                       const RejoinCause& cause) {
   // The peers are asked again before another attempt.
   if (settings.restore) CAIRN_RETURN_IF_ERROR(recovery::DiscardUnfinishedRestore(settings));
-  CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, AwaitOutcome(settings, resources, cause));
-  if (settings.restore && outcome.founds) CAIRN_RETURN_IF_ERROR(FoundFromBackup(settings, resources));
+  CAIRN_ASSIGN_OR_RETURN(Outcome outcome, AwaitOutcome(settings, ports, cause));
   if (settings.restore && !outcome.founds) LogInfo("--restore-from is ignored, because the cluster exists");
-  return outcome.admission;
+  return outcome;
 }
 
 }  // namespace cairn::kv::assembly

@@ -15,7 +15,6 @@
 #include "kv/feature/recovery/parts/backups.h"
 #include "kv/feature/repair/part.h"
 #include "kv/feature/ui/status_page.h"
-#include "kv/node/node_options.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::assembly {
@@ -87,20 +86,6 @@ class AllFeatures final : public node::Features {
 std::unique_ptr<node::Features> MakeFeatures(const RepairHistory& repairs,
                                              std::optional<Damage>& repairable) {
   return std::make_unique<AllFeatures>(repairs, repairable);
-}
-
-absl::Status RepairMember(const Settings& settings, const node::Resources& resources, Damage damage,
-                          repair::IfRepairFails if_fails, RepairHistory& history) {
-  node::NodeTls tls;
-  const auto open_environment = [&]() -> absl::StatusOr<repair::RepairEnvironment> {
-    CAIRN_ASSIGN_OR_RETURN(tls, node::NodeTls::Open(settings));
-    return repair::RepairEnvironment{
-        .api = node::ListeningApiOptionsOf(settings, resources, tls),
-        .database = node::DatabaseOptionsOf(settings, resources),
-        .peer_credentials = tls.outbound(),
-        .reload_tls = [&tls] { static_cast<void>(tls.Step(std::chrono::steady_clock::now())); }};
-  };
-  return repair::RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
 }
 
 }  // namespace cairn::kv::assembly

@@ -8,8 +8,6 @@
 
 #include "kv/feature/etcd/format/backup_file.h"
 #include "kv/feature/recovery/archive/restore.h"
-#include "kv/feature/repair/offline/offline_probes.h"
-#include "kv/node/node_options.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
@@ -62,13 +60,9 @@ void RemoveSelfSignedFiles(const std::optional<tls::Policy>& policy) {
 
 }  // namespace
 
-absl::Status FoundFromBackup(const Settings& settings, const node::Resources& resources) {
+absl::Status FoundFromBackup(const Settings& settings) {
   CAIRN_ASSERT(settings.restore && !settings.joins && settings.initial_cluster.front().name == settings.name,
                "{} may not restore", settings.name);
-  CAIRN_ASSIGN_OR_RETURN(const node::NodeTls tls, node::NodeTls::Open(settings));
-  const repair::OfflineProbes probes(
-      node::ListeningApiOptionsOf(settings, resources, tls),
-      [](const auto& /*request*/) { return repair::OfflineProbes::Health("restoring the cluster's data"); });
   RemoveSelfSignedFiles(settings.client_tls);
   RemoveSelfSignedFiles(settings.peer_tls);
   Settings alone = settings;

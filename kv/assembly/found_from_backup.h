@@ -2,13 +2,13 @@
 
 #include <absl/status/status.h>
 
-#include "kv/node/resources/resources.h"
+#include "kv/config/settings.h"
 
 namespace cairn::kv::assembly {
 
-// Fills the empty data directory from --restore-from, as a cluster of this member alone, which the other
-// founders then join. Serves probes meanwhile. Blocks; the process may be killed at any point.
-// REQUIRES: the Joiner has decided to found the cluster.
-absl::Status FoundFromBackup(const Settings& settings, const node::Resources& resources);
+// The phase Restoring. Fills the empty data directory from --restore-from, as a cluster of this member alone,
+// which the other founders then join. Blocks; the process may be killed at any point. REQUIRES: the Joiner
+// has decided to found the cluster.
+absl::Status FoundFromBackup(const Settings& settings);
 
 }  // namespace cairn::kv::assembly

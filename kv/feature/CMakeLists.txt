@@ -41,7 +41,7 @@ cairn_library(cairn_features
   SOURCES ui/status_page.cc profile/routes.cc
           quota/parts.cc quota/precheck.cc quota/service.cc
           diagnosis/diagnostics.cc diagnosis/member_details.cc diagnosis/prefix_sizes.cc
-          repair/offline/offline_probes.cc repair/offline/offline_repair.cc repair/offline/peer_client.cc repair/offline/report.cc
+           repair/offline/offline_repair.cc repair/offline/peer_client.cc repair/offline/report.cc
           repair/part.cc
           recovery/parts/archive.cc recovery/parts/backups.cc
           etcd/swap/conversion.cc etcd/swap/converted_store.cc etcd/swap/inspect.cc etcd/swap/participant.cc etcd/swap/peers.cc

@@ -1,5 +1,5 @@
 cairn_library(cairn_node
-  SOURCES etcd_log_lines.cc node.cc node_auth.cc node_options.cc node_storage.cc node_tls.cc
+  SOURCES etcd_log_lines.cc node.cc node_auth.cc node_options.cc node_storage.cc node_tls.cc ports.cc
           parts/clock_comparison.cc parts/jobs.cc parts/part.cc parts/peer_admission.cc parts/root_password.cc parts/space_jobs.cc
           parts/tracing.cc
           resources/cgroup.cc resources/memory_budgets.cc resources/resources.cc resources/run_queue.cc

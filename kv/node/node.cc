@@ -34,6 +34,7 @@
 #include "kv/node/node_storage.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/parts/parts.h"
+#include "kv/node/ports.h"
 #include "kv/store/schema/schema.h"
 #include "kv/telemetry/log/event_logger.h"
 #include "kv/telemetry/log/log.h"
@@ -51,12 +52,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-absl::Status CannotListen(const absl::Status& status, std::string_view port, std::string_view flag) {
-  if (!absl::IsUnavailable(status)) return Annotate(status, port);
-  return {status.code(), fmt::format("{}: {}; stop what uses it (ss -ltnp names it), or give other --{}",
-                                     port, MessageOf(status), flag)};
-}
-
 // The state keeps a quarantined member listed after its removal, and no `alarm disarm` clears that.
 std::shared_ptr<const Alarms> AlarmsOfCurrentMembers(KvDatabase& database) {
   std::shared_ptr<const Alarms> alarms = database.alarms();
@@ -70,12 +65,13 @@ std::shared_ptr<const Alarms> AlarmsOfCurrentMembers(KvDatabase& database) {
 class RunningNode final : public Node {
  public:
   RunningNode(const Settings& settings, const Resources& resources,
-              std::shared_ptr<const raft::NodeClock> clock, std::unique_ptr<Features> features,
+              std::shared_ptr<const raft::NodeClock> clock, Ports& ports, std::unique_ptr<Features> features,
               FatalCallback on_fatal)
       : settings_(settings),
         resources_(resources),
         clock_(std::move(clock)),
         on_fatal_(std::move(on_fatal)),
+        ports_(ports),
         features_(std::move(features)) {}
 
   ~RunningNode() override {
@@ -97,12 +93,12 @@ class RunningNode final : public Node {
   absl::Status CheckFounding();
   void MakeReplica(raft::RestoredState restored);
   absl::Status MakeParts();
-  absl::Status StartServers();
+  absl::Status StartServers(const Ports::Listeners& listeners);
 
   void TransferLeadership(steady_clock::time_point deadline);
 
   [[nodiscard]] ApiDependencies MakeApiDependencies();
-  void MakeBackend();
+  void MakeBackend(const Ports::Listeners& listeners);
   void Describe(cairn::v1::MemberDetails& details) const;
   [[nodiscard]] MemberIdentity MakeHeaderIdentity();
   void MakeTransport();
@@ -112,11 +108,13 @@ class RunningNode final : public Node {
   const std::shared_ptr<const raft::NodeClock> clock_;
 
   const FatalCallback on_fatal_;
+  Ports& ports_;
+  NodeTls& tls_ = ports_.tls();
 
   // In construction order; each component uses only those above it.
   EtcdLogLines etcd_log_lines_;
   JobTracker jobs_;
-  NodeTls tls_;
+
   NodeAuth auth_;
   const std::unique_ptr<Features> features_;
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
@@ -148,7 +146,7 @@ absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) 
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
                                                        settings_.etcd_directory));
-  CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
+  CAIRN_RETURN_IF_ERROR(ports_.OpenTls());
   CAIRN_RETURN_IF_ERROR(auth_.Open(settings_));
   CAIRN_RETURN_IF_ERROR(features_->Open(settings_));
   CAIRN_RETURN_IF_ERROR(storage_.OpenDirectory(tls_.outbound(), admission));
@@ -165,9 +163,11 @@ absl::Status RunningNode::Start(const std::optional<AdmittedMember>& admission) 
   empty_founder_.emplace(settings_, storage_.identity(), storage_.lineage(), restored);
   MakeReplica(std::move(restored));
   CAIRN_RETURN_IF_ERROR(MakeParts());
-  MakeBackend();
+  // Before the replica starts: an address in use is the likeliest failure of a start.
+  CAIRN_ASSIGN_OR_RETURN(const Ports::Listeners listeners, ports_.HandOver());
+  MakeBackend(listeners);
   MakeTransport();
-  return StartServers();
+  return StartServers(listeners);
 }
 
 absl::Status RunningNode::OpenStore() {
@@ -339,8 +339,10 @@ void RunningNode::Describe(cairn::v1::MemberDetails& details) const {
   for (const auto& part : parts_) part->Describe(details);
 }
 
-void RunningNode::MakeBackend() {
-  ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
+void RunningNode::MakeBackend(const Ports::Listeners& listeners) {
+  ApiOptions options = ApiOptionsOf(settings_, resources_);
+  options.listen = listeners.clients;
+  options.listen_probes = listeners.probes;
   options.add_metrics = [this](api::MetricFamilies& out) {
     out.Gauge("cairn_memory_limit_bytes",
               "Memory limit that caches and budgets are sized for; 0 without one.",
@@ -356,23 +358,15 @@ void RunningNode::MakeBackend() {
   for (const auto& part : parts_) part->Register(*backend_);
 }
 
-// Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
-absl::Status RunningNode::StartServers() {
-  absl::StatusOr<std::unique_ptr<ApiServer>> api = ApiServer::Start(*backend_);
-  if (!api.ok()) {
-    return CannotListen(api.status(), "client port",
-                        settings_.listen_metrics_urls.empty()
-                            ? "listen-client-urls"
-                            : "listen-client-urls or --listen-metrics-urls");
-  }
-  api_ = *std::move(api);
+absl::Status RunningNode::StartServers(const Ports::Listeners& listeners) {
+  CAIRN_ASSIGN_OR_RETURN(api_, ApiServer::Start(*backend_));
   transport_->Start(*replica_, api::BatchScheduling());
   auto peer_server = api::PeerPortServer::Start(
-      {.acceptor = PeerListenerOf(settings_.listen_peer_urls, tls_.peer()),
+      {.acceptor = listeners.peers,
        .max_message_bytes = transport_->max_receive_bytes(),
        .keepalive_timeout = std::max(milliseconds(3000), 2 * settings_.election_timeout),
        .accept = std::bind_front(&raft::Transport::Accept, transport_.get())});
-  if (!peer_server.ok()) return CannotListen(peer_server.status(), "peer port", "listen-peer-urls");
+  if (!peer_server.ok()) return Annotate(peer_server.status(), "peer port");
   peer_server_ = *std::move(peer_server);
   if (empty_founder_->ShouldListen(*database().members()))
     std::this_thread::sleep_for(EmptyFounder::kListenTime);
@@ -475,11 +469,11 @@ absl::Status RunningNode::Stop(milliseconds timeout) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, const Resources& resources,
-                                                  std::shared_ptr<const raft::NodeClock> clock,
+                                                  std::shared_ptr<const raft::NodeClock> clock, Ports& ports,
                                                   std::unique_ptr<Features> features,
                                                   const std::optional<AdmittedMember>& admission,
                                                   FatalCallback on_fatal) {
-  auto node = std::make_unique<RunningNode>(settings, resources, std::move(clock), std::move(features),
+  auto node = std::make_unique<RunningNode>(settings, resources, std::move(clock), ports, std::move(features),
                                             std::move(on_fatal));
   CAIRN_RETURN_IF_ERROR(node->Start(admission));
   return node;

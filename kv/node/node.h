@@ -16,6 +16,7 @@
 namespace cairn::kv::node {
 
 class Features;
+class Ports;
 
 // A running member. Owns all components, starts them in dependency order and stops them in reverse. Not
 // thread-safe.
@@ -26,10 +27,10 @@ class Node {
   using FatalCallback = std::function<void(const absl::Status&)>;
 
   // Opens the data directory, recovers, connects to the peers and starts serving. An error is worded for the
-  // operator and leaves nothing running.
+  // operator and leaves nothing running. `ports` must outlive the Node.
   static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
-                                                     std::unique_ptr<Features> features,
+                                                     Ports& ports, std::unique_ptr<Features> features,
                                                      const std::optional<AdmittedMember>& admission,
                                                      FatalCallback on_fatal);
   virtual ~Node() = default;  // Calls Stop() with a zero timeout, unless already stopped.

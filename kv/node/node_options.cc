@@ -112,18 +112,6 @@ ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources) {
   return options;
 }
 
-ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources, const NodeTls& tls) {
-  const auto address = [&tls](const Url& url) { return ListenAddressOf(url, tls.client()); };
-  ApiOptions options = ApiOptionsOf(settings, resources);
-  for (const Url& url : settings.listen_client_urls) {
-    options.listen.emplace_back(address(url)).serves_http = settings.listen_client_http_urls.empty();
-  }
-  for (const Url& url : settings.listen_client_http_urls)
-    options.listen.emplace_back(address(url)).serves_grpc = false;
-  for (const Url& url : settings.listen_metrics_urls) options.listen_probes.push_back(address(url));
-  return options;
-}
-
 DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources) {
   DatabaseOptions options;
   MemoryBudgets(settings, resources).Fit(options);

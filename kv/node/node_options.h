@@ -7,8 +7,8 @@
 #include <optional>
 #include <vector>
 
+#include "kv/api/backend/options.h"
 #include "kv/api/port/net/acceptor.h"
-#include "kv/api/server.h"
 #include "kv/config/settings.h"
 #include "kv/config/urls.h"
 #include "kv/datadir/identity.h"
@@ -25,7 +25,6 @@ namespace cairn::kv::node {
 raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources& resources,
                                       const DirectoryOwner& identity);
 ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources);  // Without listeners.
-ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources, const NodeTls& tls);
 DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources);
 HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources);
 raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resources& resources,

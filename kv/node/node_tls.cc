@@ -119,10 +119,7 @@ void WarnOfSetup(const tls::CredentialsSource& source) {
 }
 
 absl::StatusOr<std::shared_ptr<tls::CredentialsSource>> OpenSource(const std::string& port,
-                                                                   const tls::Policy& policy,
-                                                                   const std::vector<std::string>& advertised,
-                                                                   int days) {
-  if (policy.self_signed) CAIRN_RETURN_IF_ERROR(EnsureSelfSigned(policy, advertised, days));
+                                                                   const tls::Policy& policy) {
   auto source = tls::CredentialsSource::Open(port, policy, [port](const tls::HandshakeFailure& failure) {
     LogWarning("rejected a TLS connection", {{"port", port},
                                              {"peer", failure.peer},
@@ -180,20 +177,28 @@ bool ClientsMayPassAsPeers(const Settings& settings) {
   return !credentials.ok() || !(*credentials)->has_member_name();
 }
 
+absl::Status RenewSelfSignedFiles(const Settings& settings) {
+  const auto renew = [&](const std::optional<tls::Policy>& policy,
+                         const std::vector<std::string>& advertised) {
+    return policy && policy->self_signed ? EnsureSelfSigned(*policy, advertised, settings.self_signed_days)
+                                         : absl::OkStatus();
+  };
+  CAIRN_RETURN_IF_ERROR(renew(settings.client_tls, settings.advertise_client_urls));
+  return renew(settings.peer_tls, settings.advertise_peer_urls);
+}
+
 absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
+  CAIRN_RETURN_IF_ERROR(RenewSelfSignedFiles(settings));
   NodeTls node;
   if (settings.client_tls) {
-    CAIRN_ASSIGN_OR_RETURN(node.client_,
-                           OpenSource("client", *settings.client_tls, settings.advertise_client_urls,
-                                      settings.self_signed_days));
+    CAIRN_ASSIGN_OR_RETURN(node.client_, OpenSource("client", *settings.client_tls));
     WarnOfPlainListeners(settings.listen_client_urls);
     WarnOfPlainListeners(settings.listen_client_http_urls);
   }
   if (settings.peer_tls) {
     tls::Policy policy = *settings.peer_tls;
     policy.excludes_clients = SharesAuthorityWithClients(settings);
-    CAIRN_ASSIGN_OR_RETURN(
-        node.peer_, OpenSource("peer", policy, settings.advertise_peer_urls, settings.self_signed_days));
+    CAIRN_ASSIGN_OR_RETURN(node.peer_, OpenSource("peer", policy));
     WarnOfPlainListeners(settings.listen_peer_urls);
   }
   std::shared_ptr<tls::CredentialsSource> dialling = node.peer_;
@@ -204,14 +209,14 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
       policy.max_version = settings.client_tls->max_version;
       policy.cipher_suites = settings.client_tls->cipher_suites;
     }
-    CAIRN_ASSIGN_OR_RETURN(dialling, OpenSource("peer", policy, {}, settings.self_signed_days));
+    CAIRN_ASSIGN_OR_RETURN(dialling, OpenSource("peer", policy));
   }
   CAIRN_ASSIGN_OR_RETURN(node.outbound_, PeerCredentials::Make(std::move(dialling)));
   return node;
 }
 
 absl::Status NodeTls::OpenOther(const std::string& name, const tls::Policy& policy) {
-  CAIRN_ASSIGN_OR_RETURN(other_, OpenSource(name, policy, {}, /*days=*/0));
+  CAIRN_ASSIGN_OR_RETURN(other_, OpenSource(name, policy));
   return absl::OkStatus();
 }
 

@@ -71,6 +71,9 @@ class NodeTls {
   std::chrono::steady_clock::time_point warn_at_;
 };
 
+// Writes the self-signed certificates that are missing or about to expire.
+absl::Status RenewSelfSignedFiles(const Settings& settings);
+
 // Whether both ports trust one CA, and no name tells the members' certificates from the clients'.
 bool ClientsMayPassAsPeers(const Settings& settings);
 

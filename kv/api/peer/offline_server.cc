@@ -18,7 +18,7 @@ OfflinePeerServer::~OfflinePeerServer() {
 absl::Status OfflinePeerServer::Listen(Acceptor::Options acceptor) {
   loop_.Start(raft::CompletionLoop::Kind::kBackground);
   const auto accept = [this](std::shared_ptr<raft::IncomingCall> call) {
-    if (call->method() != method_) return other_calls_;
+    if (!serve_ || call->method() != method_) return other_calls_;
     const auto turn = loop_.TakeTurn();
     return calls_.Accept(std::move(call));
   };

@@ -16,7 +16,8 @@
 
 namespace cairn::kv::api {
 
-// Serves one unary method on the peer port of a member that is not running yet, until it is destroyed.
+// Serves at most one unary method on the peer port of a member that is not running yet, until it is
+// destroyed.
 class OfflinePeerServer {
  public:
   OfflinePeerServer();
@@ -38,10 +39,11 @@ class OfflinePeerServer {
     return Listen(std::move(acceptor));
   }
 
+  absl::Status Listen(Acceptor::Options acceptor);  // In place of Start(), to serve no method.
+
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return server_->ports(); }
 
  private:
-  absl::Status Listen(Acceptor::Options acceptor);
   void Handle(raft::UnaryRequest request);
 
   std::string method_;

@@ -62,7 +62,7 @@ std::string BoundHost(const Url& url) { return url.IsWildcard() ? "" : url.host;
 // Holds its sockets until it is destroyed, so that the kernel finds the addresses that overlap.
 class TrialListeners {
  public:
-  explicit TrialListeners(Ports ports) : ports_(ports) {}
+  explicit TrialListeners(PortUse ports) : ports_(ports) {}
 
   absl::Status Add(std::string_view flag, const std::vector<Url>& urls) {
     for (const Url& url : urls) {
@@ -72,7 +72,7 @@ class TrialListeners {
       };
       if (std::ranges::any_of(urls, shares_socket)) continue;
       CAIRN_RETURN_IF_ERROR(
-          Annotate(ports_ == Ports::kFree ? Bind(url, url.port) : BindBesideEtcd(url), flag));
+          Annotate(ports_ == PortUse::kFree ? Bind(url, url.port) : BindBesideEtcd(url), flag));
     }
     return absl::OkStatus();
   }
@@ -97,7 +97,7 @@ class TrialListeners {
                                                                    fmt::format(":{}: ", url.port)}})};
   }
 
-  const Ports ports_;
+  const PortUse ports_;
   std::vector<std::unique_ptr<api::Acceptor>> bound_;
   std::map<std::uint16_t, std::uint16_t> substitutes_;  // By the configured port.
   std::set<std::string> paths_;
@@ -105,7 +105,7 @@ class TrialListeners {
 
 }  // namespace
 
-absl::Status CheckListeners(const Settings& settings, Ports ports) {
+absl::Status CheckListeners(const Settings& settings, PortUse ports) {
   TrialListeners trial(ports);
   CAIRN_RETURN_IF_ERROR(trial.Add("--listen-client-urls", settings.listen_client_urls));
   CAIRN_RETURN_IF_ERROR(trial.Add("--listen-client-http-urls", settings.listen_client_http_urls));
@@ -167,7 +167,7 @@ absl::Status CheckEtcdDirectories(const Settings& settings) {
 
 }  // namespace
 
-absl::Status CheckBeforeSwap(const Settings& settings, Ports ports) {
+absl::Status CheckBeforeSwap(const Settings& settings, PortUse ports) {
   CAIRN_RETURN_IF_ERROR(etcd::swap::CheckNotFollowing(settings));
   CAIRN_RETURN_IF_ERROR(CheckOpenStoreAllowed(settings));
   CAIRN_RETURN_IF_ERROR(etcd::swap::ChecksOfRelease(settings.previous_etcd_version, "").status());

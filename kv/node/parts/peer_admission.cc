@@ -32,6 +32,9 @@ class PeerAdmission final : public Part {
     for (const ClusterEntry& entry : member.settings.initial_cluster) AddHosts(entry.urls);
   }
 
+  // The source outlives this member, whose hosts would keep out the leader of the next one.
+  ~PeerAdmission() override { source_.SetMemberHosts({}).IgnoreError(); }
+
   absl::Status Update() {
     if (const auto members = member_.database().members(); std::exchange(members_, members) != members)
       AddHostsOf(*members);

@@ -113,7 +113,7 @@ void CheckEtcdHost(const absl::StatusOr<kv::Settings>& settings, Readiness& repo
         report);
   }
   CheckSwapSpace(settings->etcd_directory, report);
-  absl::Status status = kv::assembly::CheckBeforeSwap(*settings, kv::assembly::Ports::kHeldByEtcd);
+  absl::Status status = kv::assembly::CheckBeforeSwap(*settings, kv::assembly::PortUse::kHeldByEtcd);
   if (settings->self_managed) status.Update(kv::JoinCredentials(*settings).CheckUsable(report.auth_enabled));
   AddStartFailure(status, report);
 }

@@ -12,6 +12,7 @@
 #include <array>
 #include <boost/system/system_error.hpp>
 #include <cerrno>
+#include <ranges>
 #include <string>
 
 #include "kv/api/port/net/first_bytes.h"
@@ -137,11 +138,37 @@ bool IsSameSocket(const ListenAddress& a, const ListenAddress& b) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Bind(Options options) try {
-  auto acceptor = std::unique_ptr<Acceptor>(new Acceptor(std::move(options)));
-  for (const ListenAddress& address : acceptor->options_.listen) {
-    CAIRN_RETURN_IF_ERROR(acceptor->AddListener(address));
+ListeningSocket::~ListeningSocket() {
+  if (!path.empty()) ::unlink(path.c_str());
+}
+
+absl::StatusOr<ListeningSockets> BindSockets(std::vector<ListenAddress>& addresses) {
+  ListeningSockets sockets;
+  for (ListenAddress& address : addresses) {
+    std::shared_ptr<const ListeningSocket> socket = address.bound.lock();
+    // An address with TLS shares the socket of one without. A third one fails to bind, as a repeated one
+    // does.
+    for (std::size_t i = 0; socket == nullptr && i < sockets.size(); ++i) {
+      if (IsSameSocket(addresses[i], address) && (addresses[i].tls == nullptr) != (address.tls == nullptr) &&
+          std::ranges::count(sockets, sockets[i]) == 1)
+        socket = sockets[i];
+    }
+    if (socket == nullptr) {
+      CAIRN_ASSIGN_OR_RETURN(UniqueFd fd, address.path.empty() ? ListenOnTcp(address)
+                                                               : ListenOnUnixSocket(address.path, kBacklog));
+      socket = std::make_shared<const ListeningSocket>(std::move(fd), address.path);
+    }
+    address.bound = socket;
+    sockets.push_back(std::move(socket));
   }
+  return sockets;
+}
+
+absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Bind(Options options) try {
+  CAIRN_ASSIGN_OR_RETURN(const ListeningSockets sockets, BindSockets(options.listen));
+  auto acceptor = std::unique_ptr<Acceptor>(new Acceptor(std::move(options)));
+  for (const auto& [address, socket] : std::views::zip(acceptor->options_.listen, sockets))
+    CAIRN_RETURN_IF_ERROR(acceptor->AddListener(address, socket));
   acceptor->StartHandshakeThreads();
   return acceptor;
 } catch (const boost::system::system_error& error) {
@@ -159,20 +186,15 @@ void Acceptor::StartHandshakeThreads() {
   }
 }
 
-absl::Status Acceptor::AddListener(const ListenAddress& address) {
-  const auto slot = address.tls != nullptr ? &Listener::tls : &Listener::plain;
-  auto listener = std::ranges::find_if(listeners_, [&](const Listener& each) {
-    return each.*slot == nullptr && IsSameSocket(each.address(), address);
-  });
+absl::Status Acceptor::AddListener(const ListenAddress& address,
+                                   const std::shared_ptr<const ListeningSocket>& socket) {
+  auto listener = std::ranges::find(listeners_, socket, &Listener::socket);
   if (listener == listeners_.end()) {
-    CAIRN_ASSIGN_OR_RETURN(UniqueFd socket, address.path.empty()
-                                                ? ListenOnTcp(address)
-                                                : ListenOnUnixSocket(address.path, kBacklog));
-    auto watch = std::make_unique<DescriptorWatch>(loop_, socket.get());
+    auto watch = std::make_unique<DescriptorWatch>(loop_, socket->fd.get());
     if (!watch->valid()) return SystemError("cannot wait for connections", errno);
-    listener = listeners_.insert(listener, Listener{.socket = std::move(socket), .watch = std::move(watch)});
+    listener = listeners_.insert(listener, Listener{.socket = socket, .watch = std::move(watch)});
   }
-  (*listener).*slot = &address;
+  (address.tls != nullptr ? listener->tls : listener->plain) = &address;
   ports_.push_back(address.path.empty() ? BoundPort(listener->fd()) : std::uint16_t{0});
   return absl::OkStatus();
 }
@@ -197,8 +219,6 @@ void Acceptor::StartThread() {
 // The entries stay, because half-open connections refer to them.
 void Acceptor::CloseListeners() {
   for (Listener& listener : listeners_) {
-    if (listener.socket.valid() && !listener.address().path.empty())
-      ::unlink(listener.address().path.c_str());
     listener.watch.reset();
     listener.socket.reset();
   }
@@ -207,7 +227,9 @@ void Acceptor::CloseListeners() {
 void Acceptor::StopListening() {
   if (!thread_.started()) return;
   thread_.Stop();
-  for (const Listener& listener : listeners_) AcceptBacklog(listener);  // Closing would reset its backlog.
+  for (const Listener& listener : listeners_) {
+    if (listener.socket != nullptr) AcceptBacklog(listener);  // Closing would reset its backlog.
+  }
   CloseListeners();
   StartThread();
 }
@@ -226,9 +248,9 @@ void Acceptor::Stop() {
 }
 
 void Acceptor::Listen(const Listener& listener) {
-  if (!listener.socket.valid()) return;
+  if (listener.socket == nullptr) return;
   listener.watch->AwaitReadable([this, &listener] {
-    if (!listener.socket.valid()) return;
+    if (listener.socket == nullptr) return;
     if (AcceptBacklog(listener)) return Listen(listener);
     // The connection stays in the backlog, so waiting for it would spin.
     loop_.After(kOutOfDescriptorsPause, [this, &listener] { Listen(listener); });

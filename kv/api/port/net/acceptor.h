@@ -24,12 +24,24 @@
 
 namespace cairn::kv::api {
 
-// The listening sockets of the client or peer port. One thread accepts connections, detects their protocol,
-// and passes each to its server with the bytes read so far. Until then a connection is "half-open": it has a
-// deadline, and at the limit the oldest is closed, so that a flood of idle connections cannot lock clients
-// out. TLS connections go through a HandshakeThread, which does the same after decryption.
-// An address that is listed both with and without TLS has one socket, and the first byte selects between
-// them.
+struct ListeningSocket {
+  ~ListeningSocket();  // Removes the file of a unix socket.
+
+  UniqueFd fd;
+  std::string path;
+};
+using ListeningSockets = std::vector<std::shared_ptr<const ListeningSocket>>;
+
+// Returns the socket of each address, and binds those that have none yet. An Acceptor for these addresses
+// uses the same sockets, which stay open as long as the result or an Acceptor has them. Unavailable, with
+// address and reason, if one cannot be bound.
+absl::StatusOr<ListeningSockets> BindSockets(std::vector<ListenAddress>& addresses);
+
+// Serves the listening sockets of the client or peer port. One thread accepts connections, detects their
+// protocol, and passes each to its server with the bytes read so far. Until then a connection is "half-open":
+// it has a deadline, and at the limit the oldest is closed, so that a flood of idle connections cannot lock
+// clients out. TLS connections go through a HandshakeThread, which does the same after decryption. An address
+// that is listed both with and without TLS has one socket, and the first byte selects between them.
 class Acceptor {
  public:
   struct Options {
@@ -48,14 +60,14 @@ class Acceptor {
   // Called on the acceptor's or a handshake thread; must not block.
   using Receiver = std::function<void(AcceptedConnection connection)>;
 
-  // Binds all addresses. Unavailable, with address and reason, if one cannot be bound.
+  // Fails as BindSockets() does.
   static absl::StatusOr<std::unique_ptr<Acceptor>> Bind(Options options);
 
   ~Acceptor();  // Calls Stop().
 
   // Starts accepting. Once.
   void Start(Receiver http2, Receiver http1);
-  // Closes only the listeners, so that the clients that have connected are still delivered.
+  // Gives up only the listeners, so that the clients that have connected are still delivered.
   void StopListening();
   [[nodiscard]] bool HasUndeliveredConnections() const;
   // Closes the sockets and joins the thread; no receiver is called afterwards. May be called again.
@@ -72,9 +84,9 @@ class Acceptor {
   // Invariant: at least one of the addresses is set.
   struct Listener {
     [[nodiscard]] const ListenAddress& address() const { return plain != nullptr ? *plain : *tls; }
-    [[nodiscard]] int fd() const { return socket.get(); }
+    [[nodiscard]] int fd() const { return socket->fd.get(); }
 
-    UniqueFd socket;
+    std::shared_ptr<const ListeningSocket> socket;
     std::unique_ptr<DescriptorWatch> watch;
     const ListenAddress* plain = nullptr;
     const ListenAddress* tls = nullptr;
@@ -89,7 +101,8 @@ class Acceptor {
   using HalfOpenById = std::map<std::uint64_t, HalfOpen>;
 
   explicit Acceptor(Options options) : options_(std::move(options)) {}
-  absl::Status AddListener(const ListenAddress& address);
+  absl::Status AddListener(const ListenAddress& address,
+                           const std::shared_ptr<const ListeningSocket>& socket);
   void StartThread();
   void CloseListeners();
   void Listen(const Listener& listener);

@@ -8,7 +8,6 @@
 #include "kv/feature/etcd/format/etcd_auth.h"
 #include "kv/feature/etcd/format/etcd_source.h"
 #include "kv/feature/etcd/swap/participant.h"
-#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/membership/stored_member.h"
@@ -20,15 +19,6 @@
 
 namespace cairn::kv::etcd::swap {
 namespace {
-
-// kubeadm's startup probe uses the readiness path, and kills the container after four minutes of failures.
-api::HttpResponse RespondWhileConverting(const api::HttpRequest& request) {
-  const bool from_kubelet = request.Header("user-agent").starts_with("kube-probe/") &&
-                            (request.path == "/health" || request.path == "/readyz");
-  const bool liveness =
-      request.path == "/health" && request.QueryValues("serializable") == std::vector<std::string>{"true"};
-  return repair::OfflineProbes::Health(from_kubelet || liveness ? "" : "converting etcd's data directory");
-}
 
 Progress LoggedProgress() {
   constexpr absl::Duration kInterval = absl::Seconds(5);
@@ -103,8 +93,8 @@ absl::Status ConvertLocked(const Settings& settings, const SwapEnvironment& envi
   return absl::OkStatus();
 }
 
-absl::Status Convert(const Settings& settings, const OpenEnvironment& open_environment,
-                     const Layout& layout) {
+absl::Status Convert(const Settings& settings, const SwapEnvironment& environment,
+                     const BeforeConversion& before, const Layout& layout) {
   LogInfo("found etcd's data directory", {{"step", "inspect"}, {"directory", settings.data_directory}});
   CAIRN_RETURN_IF_ERROR(CheckNotFollowing(settings));
   const auto etcd_lock = OpenLocked(layout.etcd_database());
@@ -114,10 +104,11 @@ absl::Status Convert(const Settings& settings, const OpenEnvironment& open_envir
                     settings.data_directory));
   }
   CAIRN_RETURN_IF_ERROR(etcd_lock.status());
-  CAIRN_ASSIGN_OR_RETURN(const SwapEnvironment environment, open_environment());
+  CAIRN_RETURN_IF_ERROR(before());
+  CAIRN_RETURN_IF_ERROR(environment.ports.OpenTls());
   CAIRN_ASSIGN_OR_RETURN(const auto data, LockedDirectory::Open(settings.data_directory, "--data-dir"));
   if (layout.IsTakenOver()) CAIRN_RETURN_IF_ERROR(layout.TakeOver());
-  const repair::OfflineProbes probes(environment.api, RespondWhileConverting);
+  CAIRN_RETURN_IF_ERROR(environment.ports.Open());
   absl::Status status = ConvertLocked(settings, environment, layout, *data);
   if (!absl::IsDataLoss(status)) return status;
   return absl::DataLossError(fmt::format(
@@ -138,11 +129,11 @@ absl::Status CheckMemberFolder(const Settings& settings) {
 
 }  // namespace
 
-absl::StatusOr<std::string> PrepareDirectory(const Settings& settings,
-                                             const OpenEnvironment& open_environment) {
+absl::StatusOr<std::string> PrepareDirectory(const Settings& settings, const SwapEnvironment& environment,
+                                             const BeforeConversion& before) {
   const Layout layout(settings);
   CAIRN_RETURN_IF_ERROR(CheckMemberFolder(settings));
-  if (layout.NeedsConversion()) CAIRN_RETURN_IF_ERROR(Convert(settings, open_environment, layout));
+  if (layout.NeedsConversion()) CAIRN_RETURN_IF_ERROR(Convert(settings, environment, before, layout));
   if (!layout.IsTakenOver()) {
     // A converted member that has joined under a new ID keeps its log beside etcd's.
     if (files::Size(layout.log() + (settings.self_managed ? "/LOCK" : "/identity")).ok()) return layout.log();

@@ -65,7 +65,7 @@ absl::StatusOr<SwapPeers::Poll> Participant::Exchange() {
     state_.mutable_origin()->add_quorum()->add_ids(state_.member());
     return SwapPeers::Poll();
   }
-  deps_.environment.reload_tls();
+  deps_.environment.ports.ReloadTls();
   server_.Publish(state_);
   return peers_.Exchange(state_, server_);
 }

@@ -49,8 +49,11 @@ std::map<std::uint64_t, State> PeerServer::TakeReceived() {
 }
 
 absl::Status PeerServer::Start(const SwapEnvironment& environment) {
-  return server_.Start<v1::RepairRequest>(environment.peer_listener, kRepairPath,
-                                          std::bind_front(&PeerServer::Serve, this));
+  // Supervisors take this code for a process with data that they cannot compare.
+  CAIRN_ASSIGN_OR_RETURN(
+      service_, environment.ports.ServePeers<v1::RepairRequest>(
+                    kRepairPath, std::bind_front(&PeerServer::Serve, this), absl::UnimplementedError("")));
+  return absl::OkStatus();
 }
 
 repair::Response PeerServer::Serve(const v1::RepairRequest& request) {
@@ -151,7 +154,7 @@ void SwapPeers::CallAll(const State& own) {
   *request.mutable_conversion() = own;
   std::set<std::string> urls;
   for (const auto& [url, peer] : peers_) urls.insert(url);
-  PeerCaller caller(environment_.peer_credentials);
+  PeerCaller caller(environment_.ports.tls().outbound());
   for (const auto& [url, result] : caller.CallAll<v1::RepairResponse>(
            urls, {.path = kRepairPath, .message = request, .timeout = std::chrono::seconds(3)})) {
     Peer& peer = peers_[url];
@@ -173,7 +176,7 @@ absl::StatusOr<SwapPeers::Poll> SwapPeers::Exchange(const State& own, PeerServer
   Poll poll;
   for (const auto& [url, peer] : peers_) {
     if (!peer.response.ok()) {
-      if (!EtcdRespondsAt(url, self_.cluster.value(), environment_.peer_tls.get())) continue;
+      if (!EtcdRespondsAt(url, self_.cluster.value(), environment_.ports.tls().peer().get())) continue;
       return absl::FailedPreconditionError(
           fmt::format("etcd is still running as member {} ({:x}) at {}; stop all of etcd's members, then "
                       "start cairnd again",
@@ -215,17 +218,18 @@ absl::StatusOr<std::string> SwapPeers::UrlOf(std::uint64_t member) const {
 
 absl::StatusOr<SwapPeers::Connection> SwapPeers::Connect(std::uint64_t member) const {
   CAIRN_ASSIGN_OR_RETURN(const std::string url, UrlOf(member));
-  return Connection([this, member, url, caller = std::make_shared<PeerCaller>(environment_.peer_credentials)](
-                        const v1::ComparisonRequest& subject) -> absl::StatusOr<v1::ComparisonResponse> {
-    v1::RepairRequest request = NewRequest();
-    *request.mutable_comparison() = subject;
-    auto response = caller->Call<v1::RepairResponse>(
-        url, {.path = kRepairPath, .message = request, .timeout = std::chrono::seconds(10)});
-    if (!response.ok()) return absl::UnavailableError(response.status().message());
-    if (response->header().member_id() != member)
-      return absl::UnavailableError("another member responds there");
-    return std::move(*response->mutable_comparison());
-  });
+  return Connection(
+      [this, member, url, caller = std::make_shared<PeerCaller>(environment_.ports.tls().outbound())](
+          const v1::ComparisonRequest& subject) -> absl::StatusOr<v1::ComparisonResponse> {
+        v1::RepairRequest request = NewRequest();
+        *request.mutable_comparison() = subject;
+        auto response = caller->Call<v1::RepairResponse>(
+            url, {.path = kRepairPath, .message = request, .timeout = std::chrono::seconds(10)});
+        if (!response.ok()) return absl::UnavailableError(response.status().message());
+        if (response->header().member_id() != member)
+          return absl::UnavailableError("another member responds there");
+        return std::move(*response->mutable_comparison());
+      });
 }
 
 absl::Status SwapPeers::CopyStore(std::uint64_t member, const std::string& directory,
@@ -237,7 +241,7 @@ absl::Status SwapPeers::CopyStore(std::uint64_t member, const std::string& direc
   raft::EntryId reached;
   repair::SnapshotFetch fetch(source, target, environment_.database.store, reached);
   ReportedFetch reported(fetch, progress);
-  return repair::RunOnPeers(reported, self_, environment_.peer_credentials);
+  return repair::RunOnPeers(reported, self_, environment_.ports.tls().outbound());
 }
 
 }  // namespace cairn::kv::etcd::swap

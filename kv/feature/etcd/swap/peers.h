@@ -10,17 +10,23 @@
 #include <vector>
 
 #include "cairn/repair.pb.h"
-#include "kv/api/peer/offline_server.h"
+#include "kv/apply/database.h"
 #include "kv/datadir/identity.h"
 #include "kv/feature/etcd/swap/agreement.h"
-#include "kv/feature/etcd/swap/environment.h"
 #include "kv/feature/etcd/swap/inspect.h"
 #include "kv/feature/repair/protocol/service.h"
 #include "kv/model/progress.h"
+#include "kv/node/ports.h"
 
 namespace cairn::kv::etcd::swap {
 
 inline constexpr std::size_t kMaxPeers = 256;
+
+// What a conversion uses of its process.
+struct SwapEnvironment {
+  node::Ports& ports;
+  DatabaseOptions database;
+};
 
 // The peer port of a converting member: exchanges states, and serves etcd's log and the offered store.
 // Thread-safe. It serves calls until it is destroyed. `etcd` must outlive it.
@@ -48,7 +54,7 @@ class PeerServer {
   absl::Mutex store_mu_;  // Held during disk reads.
   std::unique_ptr<KvDatabase> store_ ABSL_GUARDED_BY(store_mu_);
   std::optional<repair::OpenSnapshots> snapshots_ ABSL_GUARDED_BY(store_mu_);
-  api::OfflinePeerServer server_;  // Last, so that it stops first.
+  std::unique_ptr<node::Ports::PeerService> service_;  // Last, so that it stops first.
 };
 
 // A converting member's calls to the others. They block. One thread; `environment` must outlive it.

@@ -81,6 +81,8 @@ class TakeoverPart final : public node::Part {
                std::unique_ptr<Takeover> takeover)
       : member_(member), diagnosis_(diagnosis), takeover_(std::move(takeover)) {}
 
+  ~TakeoverPart() override { member_.tls.CloseOther(); }
+
   void Extend(ApiDependencies& api) override {
     if (!takeover_) return;
 

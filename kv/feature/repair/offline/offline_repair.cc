@@ -8,7 +8,6 @@
 
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/repair_files.h"
-#include "kv/feature/repair/offline/offline_probes.h"
 #include "kv/feature/repair/offline/peer_client.h"
 #include "kv/feature/repair/offline/report.h"
 #include "kv/feature/repair/protocol/repair_procedure.h"
@@ -24,7 +23,8 @@ namespace {
 
 struct OfflineRepair {
   const Settings& settings;
-  const RepairEnvironment& environment;
+  node::Ports& ports;
+  const DatabaseOptions& database;
   const DataDirectory& directory;
   raft::Disk& log;
   const Damage& damage;
@@ -32,21 +32,24 @@ struct OfflineRepair {
   const std::optional<Members> members = ReadRecordedMembers(directory.path());
   const raft::Lineage lineage = ReadLineage(directory);
 
-  absl::Status Run(IfRepairFails if_fails, RepairProbes& probes);
+  absl::Status Run(IfRepairFails if_fails);
   [[nodiscard]] std::vector<std::string> PeerUrls() const;
   absl::Status Attempt(const RepairSource& source);
   void SaveHistory() const;
 };
 
-absl::Status OfflineRepair::Run(IfRepairFails if_fails, RepairProbes& probes) {
+absl::Status OfflineRepair::Run(IfRepairFails if_fails) {
   const raft::NodeId self = directory.identity().member;
   RepairWaitLog waiting;
   while (true) {
-    probes.Update(history);
-    environment.reload_tls();
+    ports.SetMetrics([so_far = history](api::MetricFamilies& out) {  // So that an alert can fire.
+      out.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt.", 1);
+      AddRepairMetrics(so_far, /*in_progress=*/true, out);
+    });
+    ports.ReloadTls();
     // Also before a back-off: the search raises the alarm.
     SourceSearch search(self, PeerUrls());
-    absl::Status status = RunOnPeers(search, directory.identity(), environment.peer_credentials, lineage);
+    absl::Status status = RunOnPeers(search, directory.identity(), ports.tls().outbound(), lineage);
     if (absl::IsNotFound(status)) return RemovalError(std::string(MessageOf(status)));
     const bool needs_own_vote = members ? !HasQuorumWithout(members->config, self) : PeerUrls().empty();
     if (!status.ok() && needs_own_vote && if_fails == IfRepairFails::kRetry) {
@@ -82,17 +85,14 @@ absl::Status OfflineRepair::Attempt(const RepairSource& source) {
   SaveHistory();
   LogInfo("a majority confirms the source of the repair",
           {{"source", source.url}, {"index", fmt::to_string(source.fence.index)}});
-  DiskStoreDirectory store_directory(directory.store_path(), environment.database.store);
+  DiskStoreDirectory store_directory(directory.store_path(), database.store);
   CAIRN_RETURN_IF_ERROR(store_directory.OpenForRepair());
-  RepairedFiles target{.store_directory = store_directory,
-                       .store_options = environment.database.store,
-                       .log = log,
-                       .open_store = nullptr};
+  RepairedFiles target{
+      .store_directory = store_directory, .store_options = database.store, .log = log, .open_store = nullptr};
   if (!damage.in_store)
-    target.open_store = [this] { return KvDatabase::Open(directory.store_path(), environment.database, {}); };
+    target.open_store = [this] { return KvDatabase::Open(directory.store_path(), database, {}); };
   RepairProcedure procedure(source, std::move(target));
-  const absl::Status recovered =
-      RunOnPeers(procedure, directory.identity(), environment.peer_credentials, lineage);
+  const absl::Status recovered = RunOnPeers(procedure, directory.identity(), ports.tls().outbound(), lineage);
   const absl::Time began =
       std::exchange(history.last_attempt, absl::Now());  // The delay counts from the end.
   CAIRN_RETURN_IF_ERROR(recovered);
@@ -114,7 +114,7 @@ void OfflineRepair::SaveHistory() const {
 
 }  // namespace
 
-absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
+absl::Status RepairOffline(const Settings& settings, node::Ports& ports, const DatabaseOptions& database,
                            Damage damage, IfRepairFails if_fails, RepairHistory& history) {
   CAIRN_ASSIGN_OR_RETURN(const auto directory,
                          DataDirectory::Open({.path = settings.data_directory,
@@ -138,15 +138,16 @@ absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment
   LogWarning("this member goes offline to repair itself",
              {{"part", damage.in_store ? "store" : "log"}, {"cause", damage.cause}});
 
-  CAIRN_ASSIGN_OR_RETURN(const RepairEnvironment environment, open_environment());
-  RepairProbes probes(environment.api);
+  CAIRN_RETURN_IF_ERROR(ports.OpenTls());  // With the directory locked, because it may write there.
+  ports.OpenOrWarn();
   OfflineRepair repair{.settings = settings,
-                       .environment = environment,
+                       .ports = ports,
+                       .database = database,
                        .directory = *directory,
                        .log = *log,
                        .damage = damage,
                        .history = history};
-  return repair.Run(if_fails, probes);
+  return repair.Run(if_fails);
 }
 
 }  // namespace cairn::kv::repair
