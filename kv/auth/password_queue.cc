@@ -154,7 +154,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
 
 PasswordQueue::PasswordQueue(std::size_t concurrency, int usual_cost)
     : scheduler_(std::make_shared<Scheduler>(concurrency, usual_cost)),
-      dispatcher_("cairn-login", [this] { scheduler_->Dispatch(); }) {}
+      dispatcher_("cairn-bcrypt", [this] { scheduler_->Dispatch(); }) {}
 
 PasswordQueue::~PasswordQueue() {
   scheduler_->Stop();

@@ -30,12 +30,11 @@ Scrub::Scrub(std::vector<ScrubbedFiles> files, const ScrubOptions& options,
     : files_(std::move(files)),
       options_(options),
       on_damage_(std::move(on_damage)),
-      thread_("cairn-scrub", [this](const std::stop_token& stop) { Run(stop); }) {}
+      job_(std::bind_front(&Scrub::Run, this)) {}
 
-void Scrub::Run(const std::stop_token& stop) {
-  do {
-    for (const ScrubbedFiles& files : files_) CheckAll(files, stop);
-  } while (SleepUnlessStopped(stop, options_.round_interval));
+Job::Pause Scrub::Run(const std::stop_token& stop) {
+  for (const ScrubbedFiles& files : files_) CheckAll(files, stop);
+  return options_.round_interval;
 }
 
 void Scrub::CheckAll(const ScrubbedFiles& files, const std::stop_token& stop) {

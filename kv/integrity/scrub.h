@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "raft/log/disk.h"
-#include "raft/thread/thread.h"
+#include "raft/thread/job.h"
 
 namespace cairn::kv {
 
@@ -18,7 +18,7 @@ struct ScrubOptions {
   std::chrono::milliseconds round_interval = std::chrono::hours(1);
 };
 
-// A set of files to scrub. Both functions are called only on the scrub's thread.
+// A set of files to scrub. Both functions are called only by the scrub's job.
 struct ScrubbedFiles {
   std::function<std::vector<std::string>()> list;  // Paths.
   // Verifies a whole file. Returns OK if the file has been deleted.
@@ -28,23 +28,23 @@ struct ScrubbedFiles {
 // Periodically verifies the checksums of the member's files, so that damage is found before a client reads it
 // and while other members still have intact copies.
 //
-// Runs on its own thread, which the destructor joins. Uses the clock only to sleep.
+// Runs as a Job, which the destructor stops. Uses the clock only to sleep.
 class Scrub {
  public:
-  // `on_damage` is called on the scrub's thread, once per damaged file and round.
+  // `on_damage` is called by the scrub's job, once per damaged file and round.
   Scrub(std::vector<ScrubbedFiles> files, const ScrubOptions& options,
         std::function<void(const absl::Status& damage)> on_damage);
   Scrub(const Scrub&) = delete;
   Scrub& operator=(const Scrub&) = delete;
 
  private:
-  void Run(const std::stop_token& stop);
+  Job::Pause Run(const std::stop_token& stop);
   void CheckAll(const ScrubbedFiles& files, const std::stop_token& stop);
 
   const std::vector<ScrubbedFiles> files_;
   const ScrubOptions options_;
   const std::function<void(const absl::Status&)> on_damage_;
-  Thread thread_;  // Declared last, because it uses the other fields.
+  Job job_;  // Declared last, because it uses the other fields.
 };
 
 // Exposes the Raft log's segments to the scrub. `disk` is opened on `directory` and must outlive the results.

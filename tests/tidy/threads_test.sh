@@ -18,6 +18,8 @@ fi
 # A name is recognized by the lambda that follows it.
 names=$(search -oh '"cairn-[a-z-]+", \[' | cut -d '"' -f 2)
 [ -n "$names" ] || { echo "no thread name was found"; exit 1; }
+count=$(search -oh '(Thread\(|emplace_back\(|_\(|_\{|loop\{|start\()"cairn-[a-z-]+"' | cut -d '"' -f 2 | sort -u | wc -l)
+[ "$count" -le 20 ] || { echo "there are $count thread names; use Job of raft/thread/job.h"; exit 1; }
 for name in $names; do
   grep -qF "\`$name\`" docs/internals/architecture.md || { echo "docs/internals/architecture.md lacks the thread $name"; exit 1; }
 done

@@ -15,7 +15,7 @@
 #include "kv/feature/quota/service.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
-#include "raft/thread/thread.h"
+#include "raft/thread/job.h"
 
 namespace cairn::kv::quota {
 namespace {
@@ -42,13 +42,13 @@ class PrefixQuotaRecount final : public node::Part {
     const bool all = Clock::now() >= next_of_all_ && is_due(false);
     if (!all && !is_due(true)) return absl::OkStatus();
     running_ = true;
-    thread_ = Thread("cairn-recount", [this, all](const std::stop_token& stop) { Run(all, stop); });
+    job_ = Job(std::bind_front(&PrefixQuotaRecount::Run, this, all));
     return absl::OkStatus();
   }
 
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kServing) thread_.RequestStop();
-    if (stage == Stage::kClientsDrained) thread_.Stop();
+    if (stage == Stage::kServing) job_.RequestStop();
+    if (stage == Stage::kClientsDrained) job_.Stop();
   }
 
  private:
@@ -60,7 +60,7 @@ class PrefixQuotaRecount final : public node::Part {
   }
 
   // Urgent recounts take at most half of one core, and the others a twentieth.
-  void Run(bool all, const std::stop_token& stop) {
+  Job::Pause Run(bool all, const std::stop_token& stop) {
     const Clock::time_point began = Clock::now();
     absl::Status status = Recount(IsUrgent, stop);
     const Clock::time_point urgent_ended = Clock::now();
@@ -71,6 +71,7 @@ class PrefixQuotaRecount final : public node::Part {
     if (all && status.ok()) next_of_all_ = now + 19 * (now - began);
     if (!status.ok() && !absl::IsCancelled(status)) failed_.Log(std::string(MessageOf(status)));
     running_ = false;
+    return std::nullopt;
   }
 
   absl::Status Recount(bool (*selects)(const PrefixQuota&), const std::stop_token& stop) const {
@@ -85,10 +86,10 @@ class PrefixQuotaRecount final : public node::Part {
 
   const node::PartContext& member_;
   LimitedWarning failed_{"cannot recount the quotas"};
-  std::atomic<bool> running_ = false;  // While this flag is set, the two times belong to `thread_`.
+  std::atomic<bool> running_ = false;  // While this flag is set, the two times belong to `job_`.
   Clock::time_point next_urgent_;
   Clock::time_point next_of_all_;
-  Thread thread_;
+  Job job_;
 };
 
 }  // namespace

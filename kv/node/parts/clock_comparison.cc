@@ -16,7 +16,7 @@
 #include "kv/node/parts/parts.h"
 #include "kv/store/stamps/clock_majority.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/thread/thread.h"
+#include "raft/thread/job.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -29,9 +29,7 @@ class ClockComparison final : public Part {
  public:
   explicit ClockComparison(const PartContext& member) : member_(member) {}
 
-  void Start() override {
-    thread_ = Thread("cairn-clocks", [this](const std::stop_token& stop) { Run(stop); });
-  }
+  void Start() override { job_ = Job(std::bind_front(&ClockComparison::Run, this)); }
 
   // A new stream may lead to a peer that has just started, and a step outdates what was measured.
   absl::Status Step(const Tick& tick) override {
@@ -40,11 +38,12 @@ class ClockComparison final : public Part {
     if (std::exchange(streams_, streams) == streams && !HasStepped()) return absl::OkStatus();
     round_requested_ = true;
     caller_.Wake();
+    job_.Wake();
     return absl::OkStatus();
   }
 
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kClientsDrained) thread_.Stop();
+    if (stage == Stage::kClientsDrained) job_.Stop();
   }
 
   void Register(api::Backend& backend) override {
@@ -92,9 +91,10 @@ class ClockComparison final : public Part {
     return std::abs(RevisionClock::SystemOffsetMs() - system_offset_ms_) > kClockAgreementMs;
   }
 
-  void Run(const std::stop_token& stop) {
+  // Returns when no call is in flight.
+  Job::Pause Run(const std::stop_token& stop) {
     const std::stop_callback wake(stop, [this] { caller_.Wake(); });
-    for (Clock::time_point next_round; !stop.stop_requested(); caller_.Wait(next_round)) {
+    for (; !stop.stop_requested(); caller_.Wait(next_round_)) {
       const std::shared_ptr<const Members> members = member_.database().members();
       if (HasStepped()) measurements_.clear();
       system_offset_ms_ = RevisionClock::SystemOffsetMs();
@@ -102,18 +102,24 @@ class ClockComparison final : public Part {
         return members->Find(each.first) == nullptr || Clock::now() - each.second.taken > kMemory;
       });
       Judge();
-      if (!round_requested_.exchange(false) && Clock::now() < next_round) continue;
-      next_round = Clock::now() + kInterval;
-      for (const MemberInfo& peer : members->members) {
-        if (peer.id == member_.self()) continue;
-        for (const std::string& url : peer.peer_urls) Measure(peer.id, url);
-      }
+      if (round_requested_.exchange(false) || Clock::now() >= next_round_) BeginRound(*members);
+      if (calls_ == 0) break;
+    }
+    return next_round_ - Clock::now();
+  }
+
+  void BeginRound(const Members& members) {
+    next_round_ = Clock::now() + kInterval;
+    for (const MemberInfo& peer : members.members) {
+      if (peer.id == member_.self()) continue;
+      for (const std::string& url : peer.peer_urls) Measure(peer.id, url);
     }
   }
 
   void Measure(raft::NodeId peer, const std::string& url) {
     const auto reading = std::make_shared<v1::ClockReading>();
     const auto done = [this, peer, reading, sent = WallTimeNow()](const absl::Status& status) {
+      --calls_;
       const WallTime theirs{reading->unix_ms()};
       const WallTime received = WallTimeNow();
       if (!status.ok() || theirs <= kUnknownTime || theirs > kMaxWallTime || received < sent) return;
@@ -121,6 +127,7 @@ class ClockComparison final : public Part {
           .lead = {.min_ms = theirs.value() - received.value(), .max_ms = theirs.value() - sent.value()},
           .taken = Clock::now()};
     };
+    ++calls_;
     caller_.Begin(url, {.path = kReadClockPath, .message = v1::ClockReading(), .timeout = kCallTimeout},
                   *reading, done);
   }
@@ -142,13 +149,14 @@ class ClockComparison final : public Part {
 
   const PartContext& member_;
   std::uint64_t streams_ = 0;                         // The main thread's own.
-  std::map<raft::NodeId, Measurement> measurements_;  // Only `thread_` uses them.
-  std::atomic<std::int64_t> system_offset_ms_ =
-      RevisionClock::SystemOffsetMs();  // As that thread last saw it.
+  std::map<raft::NodeId, Measurement> measurements_;  // Only `job_` uses this and the next two.
+  Clock::time_point next_round_;
+  int calls_ = 0;
+  std::atomic<std::int64_t> system_offset_ms_ = RevisionClock::SystemOffsetMs();  // As the job last saw it.
   std::atomic<std::int64_t> correction_ms_ = 0;
   std::atomic<bool> round_requested_ = false;
   PeerCaller caller_{member_.tls.outbound()};
-  Thread thread_;
+  Job job_;
 };
 
 }  // namespace

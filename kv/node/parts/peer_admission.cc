@@ -17,7 +17,7 @@
 #include "kv/node/parts/parts.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
-#include "raft/thread/thread.h"
+#include "raft/thread/job.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -47,12 +47,10 @@ class PeerAdmission final : public Part {
     return Annotate(source_.SetMemberHosts(hosts), "TLS of the peer port");
   }
 
-  void Start() override {
-    thread_ = Thread("cairn-admission", [this](const std::stop_token& stop) { Run(stop); });
-  }
+  void Start() override { job_ = Job(std::bind_front(&PeerAdmission::Run, this)); }
   absl::Status Step(const Tick& /*tick*/) override { return Update(); }
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kServing) thread_.Stop();
+    if (stage == Stage::kServing) job_.Stop();
   }
 
  private:
@@ -73,11 +71,10 @@ class PeerAdmission final : public Part {
 
   // The leader may have joined while this member was down. It is then rejected here, and cannot send the
   // entry that adds it.
-  void Run(const std::stop_token& stop) {
-    for (std::uint64_t rejected = 0; !stop.stop_requested(); SleepUnlessStopped(stop, kInterval)) {
-      const std::uint64_t before = std::exchange(rejected, source_.failures());
-      if (rejected != before && !member_.replica.has_leader()) AskForMembers(stop);
-    }
+  Job::Pause Run(const std::stop_token& stop) {
+    const std::uint64_t before = std::exchange(rejected_, source_.failures());
+    if (rejected_ != before && !member_.replica.has_leader()) AskForMembers(stop);
+    return kInterval;
   }
 
   // A running member responds to the `conversion` call with its members, and changes nothing. Unlike
@@ -109,7 +106,8 @@ class PeerAdmission final : public Part {
   absl::Mutex mu_;
   // Former members stay, because they learn of their removal from a response on the peer port.
   std::set<std::string> hosts_ ABSL_GUARDED_BY(mu_);
-  Thread thread_;
+  std::uint64_t rejected_ = 0;  // The job's own.
+  Job job_;
 };
 
 }  // namespace

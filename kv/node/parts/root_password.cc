@@ -21,7 +21,7 @@
 #include "kv/node/parts/parts.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
-#include "raft/thread/thread.h"
+#include "raft/thread/job.h"
 
 namespace cairn::kv::node {
 namespace {
@@ -92,9 +92,7 @@ class RootPassword final : public AuthGate {
   RootPassword(const PartContext& member, Options options)
       : AuthGate(member), member_(member), options_(std::move(options)) {}
 
-  void Start() override {
-    thread_ = Thread("cairn-root", [this](const std::stop_token& stop) { Run(stop); });
-  }
+  void Start() override { job_ = Job(std::bind_front(&RootPassword::Run, this)); }
   absl::Status Step(const Tick& /*tick*/) override {
     if (password_rejected_) return CheckPassword();
     const bool disabled = was_enabled_ && !member_.database().auth()->enabled;
@@ -105,26 +103,25 @@ class RootPassword final : public AuthGate {
   }
   [[nodiscard]] bool IsReady() const override { return was_enabled_ || member_.database().auth()->enabled; }
   void Stop(Stage stage, bool /*graceful*/) override {
-    if (stage == Stage::kServing) thread_.RequestStop();
-    if (stage == Stage::kClientsDrained) thread_.Stop();
+    if (stage == Stage::kServing) job_.RequestStop();
+    if (stage == Stage::kClientsDrained) job_.Stop();
   }
 
  private:
   static constexpr std::chrono::milliseconds kPoll{100};
 
-  void Run(const std::stop_token& stop) {
+  Job::Pause Run(const std::stop_token& stop) {
     stop_ = stop;
-    for (absl::Status logged; !stop.stop_requested(); SleepUnlessStopped(stop, kPoll)) {
-      if (!member_.replica.has_leader() || member_.database().cluster_version() < kSupportedClusterVersion)
-        continue;
-      const absl::Status status = Enable();
-      if (status.ok()) return Finish();
-      if (password_rejected_) return;
-      if (member_.database().auth()->enabled || stop.stop_requested()) continue;
-      if (std::exchange(logged, status) != status)
-        LogWarning("serving no clients until authentication is enabled",
-                   {{"reason", std::string(MessageOf(status))}});
-    }
+    if (!member_.replica.has_leader() || member_.database().cluster_version() < kSupportedClusterVersion)
+      return kPoll;
+    const absl::Status status = Enable();
+    if (status.ok()) Finish();
+    if (status.ok() || password_rejected_) return std::nullopt;
+    if (!member_.database().auth()->enabled && !stop.stop_requested() &&
+        std::exchange(logged_, status) != status)
+      LogWarning("serving no clients until authentication is enabled",
+                 {{"reason", std::string(MessageOf(status))}});
+    return kPoll;
   }
 
   void Finish() {
@@ -210,9 +207,10 @@ class RootPassword final : public AuthGate {
   std::atomic<bool> was_enabled_ =
       false;                      // After a read barrier. From then on, `auth disable` has its effect.
   bool logged_disabled_ = false;  // The main thread's.
-  std::string hash_;              // This and the next are those of `thread_`.
+  std::string hash_;              // This and the next two are those of `job_`.
+  absl::Status logged_;
   std::stop_token stop_;
-  Thread thread_;
+  Job job_;
 };
 
 absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& member) {

@@ -98,7 +98,7 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
       live_.emplace(address, bytes);
       bytes_ += bytes;
       if (!thread_.started()) {
-        thread_ = Thread("cairn-spill", [this] { Run(); });
+        thread_ = Thread("cairn-store", [this] { Run(); });
       }
     }
     return Bytes{.owner = std::shared_ptr<void>(

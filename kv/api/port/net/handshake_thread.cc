@@ -258,7 +258,7 @@ class HandshakeLoop final : public HandshakeThread, private TlsHandshake::Host {
   using Clock = TlsHandshake::Clock;
 
   HandshakeLoop(const Options& options, Deliver deliver) : options_(options), deliver_(std::move(deliver)) {
-    thread_ = Thread("cairn-handshake", [this](const std::stop_token& stop) { Run(stop); });
+    thread_ = Thread("cairn-accept", [this](const std::stop_token& stop) { Run(stop); });
   }
   ~HandshakeLoop() override { thread_.Stop(); }
 

@@ -113,7 +113,8 @@ absl::StatusOr<pb::WatchResponse> SourceWatch::Next() {
 absl::Status SourceWatch::StartSpooling(const Scratch& scratch) {
   const absl::MutexLock lock(&mu_);
   CAIRN_ASSIGN_OR_RETURN(file_, ScratchFile::Open(scratch.path, scratch.reserve_bytes));
-  spooler_ = Thread("cairn-spool", [this](const std::stop_token& stop) { spool_status_ = Spool(stop); });
+  spooler_ =
+      Thread(Thread::kInheritedName, [this](const std::stop_token& stop) { spool_status_ = Spool(stop); });
   return absl::OkStatus();
 }
 

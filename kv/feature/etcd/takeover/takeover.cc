@@ -19,7 +19,7 @@
 #include "kv/model/monotonic_time.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
-#include "raft/thread/thread.h"
+#include "raft/thread/job.h"
 
 namespace cairn::kv::etcd::takeover {
 namespace {
@@ -39,21 +39,19 @@ class EtcdTakeover final : public Takeover {
     using enum MemberPhase;
     using enum Pace;
     using State = const FollowState&;
-    Repeat("cairn-follow", {kEmpty, kFenced}, kPrompt, OnLeader([this](State) { return CopyKeys(); }));
-    Repeat("cairn-cutover", {kVerifying, kFinishing}, kPrompt,
-           OnLeader([this](State) { return cutover_.Run(); }));
-    Repeat("cairn-mirror", {kFollowing, kVerifying}, kPolling,
-           OnLeader([this](State) { return auth_.Sync(); }));
-    Repeat("cairn-mirror", {kFollowing, kFollowing}, kPolling,
+    Repeat({kEmpty, kFenced}, kPrompt, OnLeader([this](State) { return CopyKeys(); }));
+    Repeat({kVerifying, kFinishing}, kPrompt, OnLeader([this](State) { return cutover_.Run(); }));
+    Repeat({kFollowing, kVerifying}, kPolling, OnLeader([this](State) { return auth_.Sync(); }));
+    Repeat({kFollowing, kFollowing}, kPolling,
            OnLeader([this](State state) { return MirrorPasswords(state); }));
-    Repeat("cairn-mirror", {kFollowing, kFollowing}, kPolling,
+    Repeat({kFollowing, kFollowing}, kPolling,
            OnLeader([this](State state) { return MirrorLeasesAndCompaction(state); }));
     // These jobs run on every member, since the leader may be the one that cannot reach etcd.
-    Repeat("cairn-probe", {kEmpty, kFenced}, kEverySecond, [this](State) { return Probe(); });
-    Repeat("cairn-fence", {kFenced, kFenced}, kEverySecond,
+    Repeat({kEmpty, kFenced}, kEverySecond, [this](State) { return Probe(); });
+    Repeat({kFenced, kFenced}, kEverySecond,
            [this](State state) { return fence_timeout_.Step(state, Trouble()); });
     // The request that raises a fence may arrive after its cut-over was cancelled.
-    Repeat("cairn-fence", {kEmpty, kVerifying}, kPolling,
+    Repeat({kEmpty, kVerifying}, kPolling,
            [this](State state) { return RemoveCancelledFences(source_, state); });
   }
 
@@ -61,7 +59,7 @@ class EtcdTakeover final : public Takeover {
     local_.Stop();
     source_.Stop();
     forwarder_.Stop();
-    for (Thread& thread : std::exchange(threads_, {})) thread.Stop();
+    jobs_.clear();
   }
 
   [[nodiscard]] absl::Status CheckUsable() const override { return local_.CheckNoOwnData(); }
@@ -97,42 +95,47 @@ class EtcdTakeover final : public Takeover {
     MemberPhase last;
   };
   using Clock = std::chrono::steady_clock;
-  using Job = std::function<absl::Status(const FollowState&)>;
+  using Work = std::function<absl::Status(const FollowState&)>;
 
   // Longer than a call to etcd and the pause before its retry, so that a lasting error is always visible.
   static constexpr std::chrono::seconds kTroubleLifetime{8};
   static constexpr int kProbesUntilCutOff = 2;   // One also fails when a member of etcd restarts.
   static constexpr int kProbesUntilReached = 4;  // After an outage of etcd, the leader reconnects meanwhile.
 
-  Job OnLeader(Job job) {
-    return [this, job = std::move(job)](const FollowState& state) {
+  Work OnLeader(Work work) {
+    return [this, work = std::move(work)](const FollowState& state) {
       // Any member begins, since a leader without --follow-etcd would serve an empty store.
       const bool begins = state.phase == FollowPhase::kNone && local_.group().has_leader();
-      return begins || local_.CheckLeads().ok() ? job(state) : absl::OkStatus();
+      return begins || local_.CheckLeads().ok() ? work(state) : absl::OkStatus();
     };
   }
 
   // The job gets the state by which it is within its phases. Its commands apply only to that state.
-  void Repeat(const char* name, Phases phases, Pace pace, Job job) {
+  void Repeat(Phases phases, Pace pace, Work work) {
     ++running_jobs_;
-    threads_.emplace_back(name, [this, phases, pace, job = std::move(job)] {
-      absl::Duration pause;
-      while (local_.Sleep(pause)) {
-        const FollowState state = local_.state();
-        if (state.phase == FollowPhase::kComplete) break;
-        const absl::Time began = MonotonicNow();
-        const MemberPhase phase = MemberPhaseOf(state.phase, /*has_flag=*/true, local_.revision(),
-                                                local_.database().auth()->revision);
-        const absl::Status status =
-            phases.first <= phase && phase <= phases.last ? job(state) : absl::OkStatus();
-        const bool failed = !status.ok() && status != errors::FollowConflict() && !local_.stopped();
-        if (failed) Report(status, phase);
-        pause = PauseAfter(pace, failed ? status : absl::OkStatus(), MonotonicNow() - began);
-      }
-      if (--running_jobs_ > 0 || local_.stopped()) return;
-      forwarder_.EndThreads();
-      connection_->Disconnect();
-    });
+    jobs_.emplace_back(
+        [this, phases, pace, work = std::move(work)](const std::stop_token& /*stop*/) -> Job::Pause {
+          if (local_.stopped()) return std::nullopt;
+          const FollowState state = local_.state();
+          if (state.phase == FollowPhase::kComplete) return EndJob();
+          const absl::Time began = MonotonicNow();
+          const MemberPhase phase = MemberPhaseOf(state.phase, /*has_flag=*/true, local_.revision(),
+                                                  local_.database().auth()->revision);
+          const absl::Status status =
+              phases.first <= phase && phase <= phases.last ? work(state) : absl::OkStatus();
+          const bool failed = !status.ok() && status != errors::FollowConflict() && !local_.stopped();
+          if (failed) Report(status, phase);
+          return absl::ToChronoNanoseconds(
+              PauseAfter(pace, failed ? status : absl::OkStatus(), MonotonicNow() - began));
+        });
+  }
+
+  // The last one releases what the takeover no longer needs.
+  Job::Pause EndJob() {
+    if (--running_jobs_ > 0 || local_.stopped()) return std::nullopt;
+    forwarder_.EndThreads();
+    connection_->Disconnect();
+    return std::nullopt;
   }
 
   static absl::Duration PauseAfter(Pace pace, const absl::Status& status, absl::Duration took) {
@@ -217,7 +220,7 @@ class EtcdTakeover final : public Takeover {
   ForwardingGroup group_{forwarder_};
   ForwardedCalls calls_{forwarder_, [this] { return Trouble(); }};
   LimitedWarning warning_{"cannot follow etcd at present"};
-  std::vector<Thread> threads_;
+  std::vector<Job> jobs_;
   std::atomic<int> running_jobs_ = 0;
 
   mutable absl::Mutex mu_;

@@ -91,8 +91,8 @@ Archiver::Archiver(ObjectStore& objects, ChangeSource& source, Options options)
       source_(source),
       options_(std::move(options)),
       bases_(BaseSchedule(options_.backups), std::make_unique<BaseTarget>(*this)),
-      uploads_("cairn-archive", [this] { RunUploads(); }),
-      cleanup_("cairn-prune", [this] { RunCleanup(); }) {
+      uploads_("cairn-backup", [this] { RunUploads(); }),
+      cleanup_("cairn-backup", [this] { RunCleanup(); }) {
   bases_.Begin();
 }
 
