@@ -18,7 +18,7 @@ namespace {
 
 constexpr absl::Duration kLeaderConnectTimeout = absl::Milliseconds(3500);
 
-absl::Status AwaitUntil(const raft::AwaitedStatus& result, absl::Time deadline) {
+absl::Status AwaitUntil(const raft::AwaitedStatus& result, MonotonicTime deadline) {
   return result.WaitFor(absl::ToChronoNanoseconds(TimeUntil(deadline))).value_or(errors::Timeout());
 }
 
@@ -45,7 +45,7 @@ bool Removes(const v1::MemberChange& change, raft::NodeId id) {
 
 }  // namespace
 
-absl::Status MemberChanges::AwaitReadBarrier(absl::Time deadline) {
+absl::Status MemberChanges::AwaitReadBarrier(MonotonicTime deadline) {
   const raft::AwaitedStatus result;
   group_.ReadBarrier(result.Setter());
   const absl::Status status = AwaitUntil(result, deadline);
@@ -53,14 +53,14 @@ absl::Status MemberChanges::AwaitReadBarrier(absl::Time deadline) {
   return raft::RaftErrorOf(status) == raft::RaftError::kNoLeader ? errors::Unhealthy() : status;
 }
 
-bool MemberChanges::TransferLeadership(absl::Time deadline) {
+bool MemberChanges::TransferLeadership(MonotonicTime deadline) {
   const raft::AwaitedStatus result;
   group_.TransferLeadership(options_.choose_successor(), result.Setter());
   return AwaitUntil(result, deadline).ok();
 }
 
 absl::StatusOr<v1::MemberChanged> MemberChanges::Request(const v1::MemberChange& change,
-                                                         absl::Time deadline) {
+                                                         MonotonicTime deadline) {
   while (MonotonicNow() < deadline) {
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
     const raft::GroupStatus status = group_.status();
@@ -104,7 +104,7 @@ absl::StatusOr<raft::MembershipChange> MemberChanges::Plan(const v1::MemberChang
 }
 
 absl::StatusOr<v1::MemberChanged> MemberChanges::Execute(const v1::MemberChange& change,
-                                                         absl::Time deadline) {
+                                                         MonotonicTime deadline) {
   v1::MemberChanged changed;
   const auto plan = [&](const ClusterView& view, raft::NodeId new_id) {
     if (change.has_add()) changed.set_added(new_id.value());
@@ -114,7 +114,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::Execute(const v1::MemberChange&
   return changed;
 }
 
-absl::Status MemberChanges::ExecutePlan(Planner plan, absl::Time deadline) {
+absl::Status MemberChanges::ExecutePlan(Planner plan, MonotonicTime deadline) {
   {
     const absl::MutexLock lock(&mu_);
     const auto free = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return !change_in_flight_; };
@@ -152,7 +152,7 @@ void MemberChanges::PromoteJoiningMembers() {
   });
 }
 
-absl::Status MemberChanges::ExecuteExclusively(Planner plan, absl::Time deadline) {
+absl::Status MemberChanges::ExecuteExclusively(Planner plan, MonotonicTime deadline) {
   while (MonotonicNow() < deadline) {
     // After the barrier all earlier changes are applied, so no member is added twice.
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
@@ -188,7 +188,7 @@ absl::Status MemberChanges::ExecuteExclusively(Planner plan, absl::Time deadline
 
 absl::StatusOr<v1::MemberChanged> MemberChanges::ForwardToLeader(raft::NodeId leader,
                                                                  const v1::MemberChange& change,
-                                                                 absl::Time deadline) {
+                                                                 MonotonicTime deadline) {
   const std::shared_ptr<const Members> members = members_();
   const MemberInfo* const member = members->Find(leader);
   PeerCaller caller(options_.tls_credentials, stop_.get_token());

@@ -20,6 +20,7 @@
 #include "kv/membership/plan.h"
 #include "kv/model/command.h"
 #include "kv/model/member.h"
+#include "kv/model/monotonic_time.h"
 #include "raft/replica/group.h"
 #include "raft/transport/peer_url.h"
 
@@ -48,35 +49,35 @@ class MemberChanges {
 
   // Executes or forwards the change. On OK it is also applied locally, unless it removed this member.
   // Rejections use etcd's errors; Unavailable may mean that the outcome is unknown.
-  absl::StatusOr<v1::MemberChanged> Request(const v1::MemberChange& change, absl::Time deadline);
+  absl::StatusOr<v1::MemberChanged> Request(const v1::MemberChange& change, MonotonicTime deadline);
 
   // Executes the change on the leader. Elsewhere returns errors::NotLeader() without any effect.
-  absl::StatusOr<v1::MemberChanged> Execute(const v1::MemberChange& change, absl::Time deadline)
+  absl::StatusOr<v1::MemberChanged> Execute(const v1::MemberChange& change, MonotonicTime deadline)
       ABSL_LOCKS_EXCLUDED(mu_);
 
   // Likewise for the change that `plan` makes of the current view, given an unused ID. It may be called
   // again.
   using Planner = absl::FunctionRef<absl::StatusOr<raft::MembershipChange>(const ClusterView&, raft::NodeId)>;
-  absl::Status ExecutePlan(Planner plan, absl::Time deadline) ABSL_LOCKS_EXCLUDED(mu_);
+  absl::Status ExecutePlan(Planner plan, MonotonicTime deadline) ABSL_LOCKS_EXCLUDED(mu_);
 
   // On the leader, promotes a joining member that has caught up, unless a change is in flight. Call
   // periodically, from any thread; does not block.
   void PromoteJoiningMembers() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Transfers leadership to Options::choose_successor(). Returns whether that succeeded by `deadline`.
-  bool TransferLeadership(absl::Time deadline);
+  bool TransferLeadership(MonotonicTime deadline);
 
   // Cancels the forwarded call in flight and rejects new ones. Local waits end when the Group stops.
   void Stop() { stop_.request_stop(); }
 
  private:
-  absl::Status AwaitReadBarrier(absl::Time deadline);
-  absl::Status ExecuteExclusively(Planner plan, absl::Time deadline);
+  absl::Status AwaitReadBarrier(MonotonicTime deadline);
+  absl::Status ExecuteExclusively(Planner plan, MonotonicTime deadline);
   void EndChange() ABSL_LOCKS_EXCLUDED(mu_);
   absl::StatusOr<raft::MembershipChange> Plan(const v1::MemberChange& change, const ClusterView& view,
                                               raft::NodeId new_id) const;
   absl::StatusOr<v1::MemberChanged> ForwardToLeader(raft::NodeId leader, const v1::MemberChange& change,
-                                                    absl::Time deadline) ABSL_LOCKS_EXCLUDED(mu_);
+                                                    MonotonicTime deadline) ABSL_LOCKS_EXCLUDED(mu_);
 
   raft::Group& group_;
   const std::function<std::shared_ptr<const Members>()> members_;

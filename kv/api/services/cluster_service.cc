@@ -74,7 +74,7 @@ Task Change(UnaryCall& call, BlockingPool& worker, v1::MemberChange change) {
   change.set_user(call.caller().principal.user);
   change.set_login_revision(call.caller().principal.login_revision);
   auto job = [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
-    const absl::Time deadline = MonotonicNow() + absl::FromChrono(backend.options.membership_timeout);
+    const MonotonicTime deadline = MonotonicNow() + absl::FromChrono(backend.options.membership_timeout);
     CAIRN_ASSIGN_OR_RETURN(const v1::MemberChanged changed,
                            backend.deps.cluster.changes->Request(change, deadline));
     const std::shared_ptr<const Members> members = backend.deps.members();

@@ -311,7 +311,7 @@ absl::Status Participant::OfferAcceptedStore() {
 absl::Status Participant::Commit() {
   CAIRN_ASSERT(BallotOf(state_.origin()) != Ballot(), "no store is accepted");
   const auto copies = [this](const State& peer) { return MayAccept(peer, state_.origin()); };
-  for (const absl::Time end = MonotonicNow() + absl::Seconds(3); MonotonicNow() < end;
+  for (const MonotonicTime end = MonotonicNow() + absl::Seconds(3); MonotonicNow() < end;
        absl::SleepFor(kPollInterval)) {
     CAIRN_ASSIGN_OR_RETURN(const SwapPeers::Poll poll, Exchange());
     if (std::ranges::none_of(poll.converting, copies)) break;

@@ -8,6 +8,7 @@
 #include "kv/feature/etcd/swap/converted_store.h"
 #include "kv/feature/etcd/swap/layout.h"
 #include "kv/feature/etcd/swap/peers.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::etcd::swap {
 
@@ -62,7 +63,7 @@ class Participant {
   SwapPeers peers_{deps_.self, deps_.environment};
   std::optional<std::string> chosen_;
   std::string reported_problem_;
-  absl::Time next_report_ = absl::InfinitePast();
+  MonotonicTime next_report_;
 };
 
 }  // namespace cairn::kv::etcd::swap

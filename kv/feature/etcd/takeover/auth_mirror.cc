@@ -229,7 +229,7 @@ absl::StatusOr<bool> AuthMirror::IsEnabledWithoutStatus(const auth::State& copy,
   if (listed.users.Find(auth::kRoot) == nullptr) return false;
   // Staying enabled for too long grants nothing, and keeps warnings out of etcd's log.
   if (!probe_wanted_.exchange(false) && copy.enabled && MonotonicNow() < next_probe_) return true;
-  next_probe_ = absl::InfinitePast();
+  next_probe_ = {};
   CAIRN_ASSIGN_OR_RETURN(const bool enabled, ProbeAuthEnabled(source_));
   if (enabled) next_probe_ = MonotonicNow() + absl::Seconds(30);
   return enabled;

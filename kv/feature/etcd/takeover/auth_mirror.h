@@ -11,6 +11,7 @@
 #include "kv/feature/etcd/format/etcd_snapshot.h"
 #include "kv/feature/etcd/takeover/local_cluster.h"
 #include "kv/feature/etcd/takeover/source.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::etcd::takeover {
 
@@ -53,7 +54,7 @@ class AuthMirror {
   std::atomic<std::uint64_t> synced_source_revision_ = 0;
   std::atomic<std::uint64_t> passwords_revision_ = 0;
   std::uint64_t synced_local_revision_ = 0;  // This and the next two belong to the running round.
-  absl::Time next_probe_;
+  MonotonicTime next_probe_;
   bool versions_checked_ = false;
 
   absl::Mutex mu_;

@@ -214,7 +214,7 @@ absl::StatusOr<FollowState> ChangeFeed::LoadOnce(Snapshot& snapshot, const Progr
 
 absl::Status ChangeFeed::Follow(SourceWatch& watch) {
   ChangeBatcher batcher(local_, /*load_version=*/0);
-  absl::Time checked = MonotonicNow();
+  MonotonicTime checked = MonotonicNow();
   bool behind = false;
   while (!HasTakenOver(local_.phase())) {
     CAIRN_RETURN_IF_ERROR(local_.CheckLeads());

@@ -90,7 +90,7 @@ absl::Status Cutover::Verify(FollowState state) {
   CAIRN_RETURN_IF_ERROR(CopyLeaseTimes(local_, source_, state.version));  // An ID may have been reused.
   CAIRN_RETURN_IF_ERROR(CheckAuthUnchanged(state));
   for (int rehearsal = 0; rehearsal < kMaxRehearsals; ++rehearsal) {
-    const absl::Time began = MonotonicNow();
+    const MonotonicTime began = MonotonicNow();
     CAIRN_ASSIGN_OR_RETURN(const Revision current, source_.CurrentRevision());
     CAIRN_RETURN_IF_ERROR(CatchUp(current, state));
     CAIRN_RETURN_IF_ERROR(MirrorLeases(local_, source_, state.version));
@@ -116,7 +116,7 @@ absl::StatusOr<auth::State> Cutover::CompareWithSnapshot(const FollowState& stat
 // the users. Up to the last line, a failure leaves etcd the authority. The phase that it enters is
 // replicated, so a later leader cannot undo a takeover that clients have seen.
 absl::Status Cutover::Fence(FollowState state) {
-  const absl::Time began = MonotonicNow();
+  const MonotonicTime began = MonotonicNow();
   LogStep("fencing etcd with a CORRUPT alarm", "fence", state);
   CAIRN_RETURN_IF_ERROR(RaiseFence(source_, state));
   CAIRN_RETURN_IF_ERROR(local_.CheckLeads(state.version));

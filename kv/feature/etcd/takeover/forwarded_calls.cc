@@ -23,7 +23,7 @@ using cairn::v1::MigrationStatus;
 
 absl::Status InspectSource(Forwarder& forwarder, const FollowState& state, MigrationStatus& status) {
   CAIRN_ASSIGN_OR_RETURN(const Revision current, forwarder.source.CurrentRevision());
-  const absl::Time began = MonotonicNow();
+  const MonotonicTime began = MonotonicNow();
   status.set_source_revision(current.value());
   status.set_lag_revisions(std::max<std::int64_t>(0, current.value() - forwarder.local.revision().value()));
   if (state.phase == FollowPhase::kNone) CAIRN_RETURN_IF_ERROR(forwarder.source.CheckEndpoints().status());
@@ -97,7 +97,7 @@ struct ForwardedCall {
   Forwarder& forwarder;
   const Principal& sender;
   std::string_view request;
-  absl::Time deadline;
+  MonotonicTime deadline;
 };
 
 Forwarded ForwardTimeToLive(const ForwardedCall& call) {
@@ -258,7 +258,8 @@ void ForwardedCalls::Serve(const api::Method& method, const Principal& sender, s
   CAIRN_ASSERT(Serves(method), "{} cannot be relayed", method.path);
   if (HasTakenOver(forwarder_.local.phase())) return done(absl::OkStatus(), nullptr);
   const Route* const route = RouteOf(method);
-  auto job = [this, route, &method, &sender, request, done = std::move(done)](absl::Time deadline) mutable {
+  auto job = [this, route, &method, &sender, request,
+              done = std::move(done)](MonotonicTime deadline) mutable {
     LocalGroup& local = forwarder_.local;
     while (!local.group().has_leader() && MonotonicNow() < deadline && local.Sleep(absl::Milliseconds(10))) {
     }

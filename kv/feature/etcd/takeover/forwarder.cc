@@ -39,7 +39,7 @@ Forwarder::Forwarder(LocalGroup& the_local, Source& the_source, AuthMirror& the_
     : local(the_local), source(the_source), users(the_users), pools_(MakePools()) {}
 
 void Forwarder::Run(Pool pool, Job job) {
-  const absl::Time deadline = MonotonicNow() + kForwardTimeout;
+  const MonotonicTime deadline = MonotonicNow() + kForwardTimeout;
   {
     const absl::ReaderMutexLock lock(&mu_);
     if (!pools_.empty()) {
@@ -63,7 +63,7 @@ void Forwarder::Stop() {
   pools.swap(pools_);  // The workers are joined after the lock is released.
 }
 
-Forwarded Forwarder::Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forwarded()> send) {
+Forwarded Forwarder::Send(Hold hold, MonotonicTime deadline, absl::FunctionRef<Forwarded()> send) {
   while (true) {
     const FollowState state = local.state();
     if (local.stopped()) return errors::Stopped();
@@ -113,7 +113,7 @@ absl::StatusOr<bool> Forwarder::AllowsLease(const auth::Rights& rights, auth::Ac
                           [&](std::string_view from) { return local.database().SeekLeasedKey(id, from); });
 }
 
-absl::Status Forwarder::CatchUp(absl::Time deadline) {
+absl::Status Forwarder::CatchUp(MonotonicTime deadline) {
   const Revision applied = local.revision();
   CAIRN_ASSIGN_OR_RETURN(const Revision current, source.CurrentRevision());
   if (current < applied) return errors::FollowConflict();  // cairn has taken over, or etcd was restored.
@@ -196,7 +196,7 @@ void ForwardingGroup::Propose(Payload command, raft::ProposeDone done) {
   const bool renews = request->command.kind == CommandKind::kLeaseRenew;
   // `request` points into the shared bytes of `command`.
   auto job = [this, renews, command, request = *std::move(request),
-              done = std::move(done)](absl::Time deadline) mutable {
+              done = std::move(done)](MonotonicTime deadline) mutable {
     Forwarded result = renews ? Renew(request.command.body, deadline) : Write(request, deadline);
     if (!result.ok() || *result != nullptr) return done(std::move(result));
     CAIRN_ASSERT(HasTakenOver(local_.state().phase) || HasTakenOver(local_.phase()),
@@ -206,7 +206,7 @@ void ForwardingGroup::Propose(Payload command, raft::ProposeDone done) {
   forwarder_.Run(renews ? Forwarder::Pool::kRenewals : Forwarder::Pool::kWrites, std::move(job));
 }
 
-Forwarded ForwardingGroup::Write(const UserCommand& request, absl::Time deadline) {
+Forwarded ForwardingGroup::Write(const UserCommand& request, MonotonicTime deadline) {
   const auto allows = [&](const auth::Rights& rights) -> absl::StatusOr<bool> {
     std::vector<LeaseId> leases;
     if (!AllowsCommand(rights, request.command, leases)) return false;
@@ -235,13 +235,13 @@ Forwarded ForwardingGroup::Write(const UserCommand& request, absl::Time deadline
 
 // The fence does not stop renewals, so each is also replicated here. If that entry precedes the cut-over's,
 // so did the renewal at etcd, and the cut-over copies its effect.
-Forwarded ForwardingGroup::Renew(std::string_view body, absl::Time deadline) {
+Forwarded ForwardingGroup::Renew(std::string_view body, MonotonicTime deadline) {
   CAIRN_ASSIGN_OR_RETURN(const auto request, ParseRequest<v1::RenewLeases>(body));
   return forwarder_.Send(Forwarder::Hold::kNever, deadline, [&]() -> Forwarded {
     CAIRN_ASSIGN_OR_RETURN(
         const std::vector<std::int64_t> ttls,
         RenewAtSource(forwarder_.source, {request.ids().begin(), request.ids().end()}, deadline));
-    const absl::Time responded = MonotonicNow();
+    const MonotonicTime responded = MonotonicNow();
     CAIRN_RETURN_IF_ERROR(local_.Propose(CommandKind::kLeaseRenew, body));
     if (HasTakenOver(local_.phase())) return nullptr;  // etcd's response may be outdated.
     v1::LeasesRenewed renewed;
@@ -258,10 +258,10 @@ void ForwardingGroup::ReadBarrier(raft::ReadDone done) {
     reads_.push_back(std::move(done));
     if (reads_.size() > 1) return;
   }
-  forwarder_.Run(Forwarder::Pool::kReads, [this](absl::Time deadline) { ConfirmReads(deadline); });
+  forwarder_.Run(Forwarder::Pool::kReads, [this](MonotonicTime deadline) { ConfirmReads(deadline); });
 }
 
-void ForwardingGroup::ConfirmReads(absl::Time deadline) {
+void ForwardingGroup::ConfirmReads(MonotonicTime deadline) {
   std::vector<raft::ReadDone> reads;
   {
     const absl::MutexLock lock(&mu_);

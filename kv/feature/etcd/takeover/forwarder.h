@@ -9,6 +9,7 @@
 #include "kv/api/services/results.h"
 #include "kv/auth/rights.h"
 #include "kv/feature/etcd/takeover/auth_mirror.h"
+#include "kv/model/monotonic_time.h"
 #include "kv/telemetry/log/log.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -23,7 +24,7 @@ class Forwarder {
   // Separate threads, so that held writes and slow logins delay nothing else.
   enum class Pool : std::uint8_t { kWrites, kReads, kRenewals, kLeaseReads, kAuth, kMigration };
   enum class Hold : std::uint8_t { kNever, kWhileFenced };
-  using Job = absl::AnyInvocable<void(absl::Time deadline)>;
+  using Job = absl::AnyInvocable<void(MonotonicTime deadline)>;
 
   Forwarder(LocalGroup& the_local, Source& the_source, AuthMirror& the_users);
 
@@ -33,7 +34,7 @@ class Forwarder {
   void Stop();        // Waits for the jobs. REQUIRES: `local` and `source` are stopped.
 
   // Calls `send` while etcd is the authority, and again if it failed without effect because of a cut-over.
-  Forwarded Send(Hold hold, absl::Time deadline, absl::FunctionRef<Forwarded()> send);
+  Forwarded Send(Hold hold, MonotonicTime deadline, absl::FunctionRef<Forwarded()> send);
 
   // Checks the sender against etcd's current users and roles. `allows` is not called for root.
   absl::Status Authorize(const Principal& sender,
@@ -41,7 +42,7 @@ class Forwarder {
   [[nodiscard]] absl::StatusOr<bool> AllowsLease(const auth::Rights& rights, auth::Access access,
                                                  LeaseId id) const;
   // Waits until this member has applied every write that etcd has acknowledged.
-  absl::Status CatchUp(absl::Time deadline);
+  absl::Status CatchUp(MonotonicTime deadline);
 
   LocalGroup& local;
   Source& source;
@@ -97,9 +98,9 @@ class ForwardingGroup final : public raft::DelegatingGroup {
   }
 
  private:
-  Forwarded Write(const UserCommand& request, absl::Time deadline);
-  Forwarded Renew(std::string_view body, absl::Time deadline);
-  void ConfirmReads(absl::Time deadline);
+  Forwarded Write(const UserCommand& request, MonotonicTime deadline);
+  Forwarded Renew(std::string_view body, MonotonicTime deadline);
+  void ConfirmReads(MonotonicTime deadline);
 
   Forwarder& forwarder_;
   LocalGroup& local_ = forwarder_.local;

@@ -44,7 +44,7 @@ absl::StatusOr<pb::LeaseTimeToLiveResponse> ReadTimeToLive(Source& source, std::
 
 absl::StatusOr<std::vector<std::int64_t>> RenewAtSource(Source& source,
                                                         const std::vector<std::int64_t>& leases,
-                                                        absl::Time deadline) {
+                                                        MonotonicTime deadline) {
   TtlByLease ttls;
   std::vector<std::int64_t> pending = leases;
   const auto any_pending = [&] {

@@ -9,6 +9,7 @@
 
 #include "kv/feature/etcd/takeover/local_cluster.h"
 #include "kv/feature/etcd/takeover/source.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::etcd::takeover {
 
@@ -26,6 +27,6 @@ absl::StatusOr<pb::LeaseTimeToLiveResponse> ReadTimeToLive(Source& source, std::
 // thread.
 absl::StatusOr<std::vector<std::int64_t>> RenewAtSource(Source& source,
                                                         const std::vector<std::int64_t>& leases,
-                                                        absl::Time deadline);
+                                                        MonotonicTime deadline);
 
 }  // namespace cairn::kv::etcd::takeover

@@ -63,7 +63,7 @@ absl::Status LocalGroup::Await(const raft::AwaitedStatus& result) {
   return result.Wait();
 }
 
-absl::Status LocalGroup::AwaitRevision(Revision revision, absl::Time deadline) {
+absl::Status LocalGroup::AwaitRevision(Revision revision, MonotonicTime deadline) {
   const absl::MutexLock lock(&mu_);
   const auto reached = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return stopped_ || revision_ >= revision; };
   if (!mu_.AwaitWithTimeout(absl::Condition(&reached), TimeUntil(deadline))) return errors::Timeout();

@@ -9,6 +9,7 @@
 #include "kv/apply/database.h"
 #include "kv/feature/etcd/takeover/write_origins.h"
 #include "kv/model/command.h"
+#include "kv/model/monotonic_time.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::etcd::takeover {
@@ -34,7 +35,7 @@ class LocalGroup final : public RevisionFeed {
   absl::Status Enter(FollowPhase phase, FollowState state);
   absl::Status Compact(Revision revision);
   absl::Status Barrier();
-  absl::Status AwaitRevision(Revision revision, absl::Time deadline);  // In MonotonicNow()'s time.
+  absl::Status AwaitRevision(Revision revision, MonotonicTime deadline);  // In MonotonicNow()'s time.
   absl::Status Await(const raft::AwaitedStatus& result);
 
   // Fails with errors::FollowConflict() unless this member leads, and the state has that version.

@@ -35,7 +35,7 @@ void RenewalCheck::OnTerm(std::uint64_t term) {
   term_ = std::max(term, term_.value_or(0));
 }
 
-absl::Time RenewalCheck::EndOfLastElection() {
+MonotonicTime RenewalCheck::EndOfLastElection() {
   const std::size_t leases = local_.database().leases().leases->size();
   const absl::MutexLock lock(&mu_);
   return elected_ + kElectionExtension + absl::Seconds(leases / kSpreadLeasesPerSecond);
@@ -46,16 +46,16 @@ absl::StatusOr<std::vector<RenewalCheck::Renewal>> RenewalCheck::FindDirectRenew
   // Cluster time is known only as of the last entry, which may be seconds old.
   CAIRN_RETURN_IF_ERROR(local_.Propose(CommandKind::kLeaseRenew, ""));
   const LeaseState state = local_.database().leases();
-  const absl::Time origin = MonotonicNow() - absl::Milliseconds(state.time.value());
+  const MonotonicTime origin = MonotonicNow() - absl::Milliseconds(state.time.value());
   absl::Mutex mu;
   std::vector<Renewal> direct;
   const auto examine = [&](std::size_t i) -> absl::Status {
     CAIRN_RETURN_IF_ERROR(local_.CheckLeads(version));
-    const absl::Time asked = MonotonicNow();
+    const MonotonicTime asked = MonotonicNow();
     CAIRN_ASSIGN_OR_RETURN(const auto there, ReadTimeToLive(source_, leases[i].value()));
     const std::optional<GrantedLease> here = state.leases->Find(leases[i]);
     if (!here || here->ttl_seconds != there.grantedttl()) return absl::OkStatus();
-    const absl::Time deadline = origin + absl::Milliseconds(here->deadline.value());
+    const MonotonicTime deadline = origin + absl::Milliseconds(here->deadline.value());
     const absl::Duration age = absl::Seconds(here->ttl_seconds) - absl::Seconds(there.ttl());
     const bool abandoned = there.ttl() <= 0 || age >= TimeUntilAbandoned(here->ttl_seconds);
     if (abandoned || asked + absl::Seconds(there.ttl()) <= deadline + kDeadlineSlack) return absl::OkStatus();
@@ -67,24 +67,24 @@ absl::StatusOr<std::vector<RenewalCheck::Renewal>> RenewalCheck::FindDirectRenew
   // Read last, so that it shows any election that the leases did.
   CAIRN_ASSIGN_OR_RETURN(const pb::ResponseHeader header, source_.Header());
   OnTerm(header.raft_term());
-  const absl::Time election = EndOfLastElection();
+  const MonotonicTime election = EndOfLastElection();
   std::erase_if(direct, [&](const Renewal& each) { return each.time <= election; });
   return direct;
 }
 
 absl::Status RenewalCheck::Run(std::uint64_t version) {
-  const absl::Time began = MonotonicNow();
+  const MonotonicTime began = MonotonicNow();
   // Whether waiting is of no use: the client goes on, or it would take too long to tell.
   const auto stays = [began](const Renewal& each) {
     return each.time > began || each.time + TimeUntilAbandoned(each.ttl_seconds) > began + kMaxWait;
   };
-  absl::Time suspected_since = absl::InfiniteFuture();
+  MonotonicTime suspected_since = MonotonicTime::Never();
   for (std::vector<LeaseId> leases = local_.database().reader().Leases(); !leases.empty();) {
     CAIRN_ASSIGN_OR_RETURN(const std::vector<Renewal> direct, FindDirectRenewals(leases, version));
     if (direct.empty()) break;
     const auto found = std::ranges::find_if(direct, stays);
-    const absl::Time now = MonotonicNow();
-    suspected_since = found == direct.end() ? absl::InfiniteFuture() : std::min(suspected_since, now);
+    const MonotonicTime now = MonotonicNow();
+    suspected_since = found == direct.end() ? MonotonicTime::Never() : std::min(suspected_since, now);
     if (now >= suspected_since + kConfirmationTime) {
       return absl::FailedPreconditionError(fmt::format(
           "a client still renews its lease at etcd, and would keep its locks there: lease {:x} was renewed "

@@ -9,6 +9,7 @@
 
 #include "kv/feature/etcd/takeover/local_cluster.h"
 #include "kv/feature/etcd/takeover/source.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::etcd::takeover {
 
@@ -33,19 +34,19 @@ class RenewalCheck {
   struct Renewal {
     LeaseId lease;
     std::int64_t ttl_seconds = 0;
-    absl::Time time;  // In MonotonicNow()'s time, and up to a second early.
+    MonotonicTime time;  // In MonotonicNow()'s time, and up to a second early.
   };
 
   absl::StatusOr<std::vector<Renewal>> FindDirectRenewals(const std::vector<LeaseId>& leases,
                                                           std::uint64_t version);
   // A lease that seems to have been renewed at etcd up to this time may have been extended by an election.
-  absl::Time EndOfLastElection();
+  MonotonicTime EndOfLastElection();
 
   LocalGroup& local_;
   Source& source_;
   absl::Mutex mu_;
   std::optional<std::uint64_t> term_ ABSL_GUARDED_BY(mu_);
-  absl::Time elected_ ABSL_GUARDED_BY(mu_) = absl::InfinitePast();
+  MonotonicTime elected_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv::etcd::takeover

@@ -43,7 +43,7 @@ class DownloadedFile final : public recovery::BackupBytesInput {
 Progress LoggedProgress(std::function<absl::Status()> check) {
   return [check = std::move(check), checked = MonotonicNow(), logged = MonotonicNow()](
              std::string_view work, std::uint64_t done, std::uint64_t total) mutable {
-    const absl::Time now = MonotonicNow();
+    const MonotonicTime now = MonotonicNow();
     if (now - checked < absl::Milliseconds(20)) return absl::OkStatus();
     checked = now;
     if (now - logged >= absl::Seconds(5)) {

@@ -118,7 +118,7 @@ class EtcdTakeover final : public Takeover {
           if (local_.stopped()) return std::nullopt;
           const FollowState state = local_.state();
           if (state.phase == FollowPhase::kComplete) return EndJob();
-          const absl::Time began = MonotonicNow();
+          const MonotonicTime began = MonotonicNow();
           const MemberPhase phase = MemberPhaseOf(state.phase, /*has_flag=*/true, local_.revision(),
                                                   local_.database().auth()->revision);
           const absl::Status status =

@@ -17,7 +17,7 @@ struct TimedCalls::Shared {
   absl::CondVar changed;
   std::set<std::thread::id> running ABSL_GUARDED_BY(mu);
   std::set<std::thread::id> hung ABSL_GUARDED_BY(mu);
-  absl::Time final_deadline ABSL_GUARDED_BY(mu) = absl::InfiniteFuture();
+  MonotonicTime final_deadline ABSL_GUARDED_BY(mu) = MonotonicTime::Never();
 };
 
 TimedCalls::TimedCalls(const std::string& path, absl::Duration timeout)
@@ -44,7 +44,7 @@ absl::Status TimedCalls::Run(absl::AnyInvocable<void()> call) {
     shared->changed.SignalAll();
   });
   shared_->running.insert(thread.id());
-  const absl::Time deadline = MonotonicNow() + timeout_;
+  const MonotonicTime deadline = MonotonicNow() + timeout_;
   for (bool late = false; shared_->running.contains(thread.id());) {
     if (late) {
       shared_->hung.insert(thread.id());

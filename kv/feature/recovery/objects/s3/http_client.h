@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kv/feature/recovery/objects/s3/aws_config.h"
+#include "kv/model/monotonic_time.h"
 
 namespace cairn::kv::recovery::s3 {
 
@@ -64,7 +65,7 @@ class HttpClient {
   const absl::Duration timeout_;
   absl::Notification cancelled_;
   absl::Mutex mu_;
-  absl::Time final_deadline_ ABSL_GUARDED_BY(mu_) = absl::InfiniteFuture();
+  MonotonicTime final_deadline_ ABSL_GUARDED_BY(mu_) = MonotonicTime::Never();
   std::vector<Handle> idle_ ABSL_GUARDED_BY(mu_);  // At most one for each calling thread.
 };
 
