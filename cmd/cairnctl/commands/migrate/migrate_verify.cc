@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -20,6 +21,7 @@
 #include "kv/client/client.h"
 #include "kv/feature/etcd/compare/comparison.h"
 #include "kv/feature/etcd/compare/members.h"
+#include "kv/feature/etcd/compare/sorted_join.h"
 #include "kv/model/progress.h"
 #include "kv/model/range.h"
 #include "raft/base/join_text.h"
@@ -72,50 +74,32 @@ struct ComparedCluster {
   const kv::client::CallOptions& call;
 };
 
-// Iterates over all keys at one revision, a page at a time.
-class KeyScan {
- public:
-  KeyScan(const ComparedCluster& cluster, std::int64_t revision) : cluster_(cluster) {
-    request_.set_key(std::string(1, '\0'));
-    request_.set_range_end(std::string(1, '\0'));
-    request_.set_revision(revision);
-    request_.set_limit(16);
-    page_.set_more(true);
-  }
-
-  // Null at the end. Valid until the next call.
-  absl::StatusOr<const mvccpb::KeyValue*> Peek() {
-    if (next_ == page_.kvs_size() && page_.more()) CAIRN_RETURN_IF_ERROR(Fetch());
-    return next_ < page_.kvs_size() ? &page_.kvs(next_) : nullptr;
-  }
-  void Pop() { ++next_; }
-  [[nodiscard]] std::int64_t total() const { return total_; }
-
- private:
-  absl::Status Fetch() {
-    absl::StatusOr<api::RangeResponse> page = cluster_.client.kv().Get(request_, cluster_.call);
-    while (absl::IsResourceExhausted(page.status()) && request_.limit() > 1) {
-      request_.set_limit(request_.limit() / 2);
-      page = cluster_.client.kv().Get(request_, cluster_.call);
+// All keys at one revision, a page at a time. Raises `total` to their number.
+kv::etcd::compare::SortedItems<mvccpb::KeyValue> KeysOf(const ComparedCluster& cluster, std::int64_t revision,
+                                                        std::int64_t& total) {
+  api::RangeRequest request;
+  request.set_key(std::string(1, '\0'));
+  request.set_range_end(request.key());
+  request.set_revision(revision);
+  request.set_limit(16);
+  while (true) {
+    const auto page = cluster.Annotated(cluster.client.kv().Get(request, cluster.call));
+    if (absl::IsResourceExhausted(page.status()) && request.limit() > 1) {
+      request.set_limit(request.limit() / 2);
+      continue;
     }
-    CAIRN_ASSIGN_OR_RETURN(page_, cluster_.Annotated(std::move(page)));
-    next_ = 0;
-    total_ = std::max(total_, page_.count());
-    if (page_.kvs().empty()) return absl::OkStatus();
-    request_.set_key(page_.kvs().rbegin()->key() + '\0');
+    if (!page.ok()) co_yield page.status();
+    if (!page.ok() || page->kvs().empty()) co_return;
+    total = std::max(total, page->count());
+    for (const mvccpb::KeyValue& kv : page->kvs()) co_yield &kv;
+    if (!page->more()) co_return;
+    request.set_key(page->kvs().rbegin()->key() + '\0');
     // Large pages, of about 16 MiB, because a server counts all remaining keys for each.
     const std::int64_t fitting =
-        (std::int64_t{page_.kvs_size()} << 24) / static_cast<std::int64_t>(page_.ByteSizeLong());
-    request_.set_limit(std::clamp<std::int64_t>(std::min(fitting, 2 * request_.limit()), 1, 10'000));
-    return absl::OkStatus();
+        (std::int64_t{page->kvs_size()} << 24) / static_cast<std::int64_t>(page->ByteSizeLong());
+    request.set_limit(std::clamp<std::int64_t>(std::min(fitting, 2 * request.limit()), 1, 10'000));
   }
-
-  const ComparedCluster& cluster_;
-  api::RangeRequest request_;
-  api::RangeResponse page_;
-  int next_ = 0;
-  std::int64_t total_ = 0;
-};
+}
 
 // By name: a user's roles, or the keys that a role can read and write.
 using Users = std::map<std::string, std::set<std::string>>;
@@ -217,26 +201,21 @@ class ClusterComparer {
 
  private:
   absl::Status CompareKeys() {
-    KeyScan source(source_, result_.revision);
-    KeyScan destination(destination_, result_.revision);
-    for (;; ++result_.keys) {
-      CAIRN_ASSIGN_OR_RETURN(const mvccpb::KeyValue* left, source.Peek());
-      CAIRN_ASSIGN_OR_RETURN(const mvccpb::KeyValue* right, destination.Peek());
-      if (left == nullptr && right == nullptr) return absl::OkStatus();
-      CAIRN_RETURN_IF_ERROR(progress_("comparing keys", static_cast<std::uint64_t>(result_.keys),
-                                      static_cast<std::uint64_t>(source.total())));
-      if (right == nullptr || (left != nullptr && left->key() < right->key())) {
-        OnlyIn(source_, "key", left->key());
-        source.Pop();
-      } else if (left == nullptr || right->key() < left->key()) {
-        OnlyIn(destination_, "key", right->key());
-        destination.Pop();
-      } else {
+    std::int64_t total = 0;
+    for (const auto& pair : kv::etcd::compare::JoinByName(KeysOf(source_, result_.revision, total),
+                                                          KeysOf(destination_, result_.revision, total),
+                                                          std::mem_fn(&mvccpb::KeyValue::key))) {
+      CAIRN_RETURN_IF_ERROR(pair.status());
+      CAIRN_RETURN_IF_ERROR(progress_("comparing keys", static_cast<std::uint64_t>(result_.keys++),
+                                      static_cast<std::uint64_t>(total)));
+      const auto [left, right] = *pair;
+      if (left != nullptr && right != nullptr) {
         CompareKey(*left, *right);
-        source.Pop();
-        destination.Pop();
+      } else {
+        OnlyIn(left != nullptr ? source_ : destination_, "key", (left != nullptr ? left : right)->key());
       }
     }
+    return absl::OkStatus();
   }
 
   void CompareKey(const mvccpb::KeyValue& left, const mvccpb::KeyValue& right) {

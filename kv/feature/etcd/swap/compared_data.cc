@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 
 #include "etcd/rpc.pb.h"
 #include "kv/auth/change.h"
+#include "kv/feature/etcd/compare/sorted_join.h"
 #include "kv/model/text.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
@@ -75,26 +77,13 @@ absl::Status AddKeysAfter(const std::string& key, Reader& reader, ItemPage& page
   return absl::OkStatus();
 }
 
-class ItemCursor {
- public:
-  explicit ItemCursor(ItemSource source) : source_(source) {}
-
-  // Null at the end.
-  absl::StatusOr<const ItemPage::Item*> Peek() {
-    if (next_ == page_.items_size()) {
-      CAIRN_ASSIGN_OR_RETURN(page_, source_(after_));
-      next_ = 0;
-    }
-    return page_.items().empty() ? nullptr : &page_.items(next_);
+compare::SortedItems<ItemPage::Item> ItemsOf(ItemSource source) {
+  absl::StatusOr<ItemPage> page = source("");
+  for (; page.ok() && !page->items().empty(); page = source(page->items().rbegin()->name())) {
+    for (const ItemPage::Item& item : page->items()) co_yield &item;
   }
-  void Pop() { after_ = page_.items(next_++).name(); }
-
- private:
-  ItemSource source_;
-  ItemPage page_;
-  int next_ = 0;
-  std::string after_;
-};
+  if (!page.ok()) co_yield page.status();
+}
 
 }  // namespace
 
@@ -131,18 +120,14 @@ absl::StatusOr<ItemPage> ListItems(KvDatabase& database, const std::string& afte
 }
 
 absl::StatusOr<std::vector<std::string>> FirstDifferences(ItemSource one, ItemSource other) {
-  ItemCursor left(one);
-  ItemCursor right(other);
   std::vector<std::string> names;
-  while (names.size() < kReportedItems) {
-    CAIRN_ASSIGN_OR_RETURN(const ItemPage::Item* const a, left.Peek());
-    CAIRN_ASSIGN_OR_RETURN(const ItemPage::Item* const b, right.Peek());
-    if (a == nullptr && b == nullptr) break;
-    const int order = a == nullptr ? 1 : b == nullptr ? -1 : a->name().compare(b->name());
-    if (order != 0 || a->hash() != b->hash())
-      names.push_back(EscapeUnprintable((order <= 0 ? a : b)->name().substr(0, kReportedNameBytes)));
-    if (order <= 0) left.Pop();
-    if (order >= 0) right.Pop();
+  for (const auto& pair :
+       compare::JoinByName(ItemsOf(one), ItemsOf(other), std::mem_fn(&ItemPage::Item::name))) {
+    CAIRN_RETURN_IF_ERROR(pair.status());
+    const auto [a, b] = *pair;
+    if (a != nullptr && b != nullptr && a->hash() == b->hash()) continue;
+    names.push_back(EscapeUnprintable((a != nullptr ? a : b)->name().substr(0, kReportedNameBytes)));
+    if (names.size() == kReportedItems) break;
   }
   return names;
 }
