@@ -17,7 +17,7 @@ cairn_joined_tests(network_tests PCH grpc
 # Under the thread sanitizer, these tests replace functions of gRPC, which must not affect other parts.
 cairn_joined_tests(api_tests PCH grpc PARTS kv_api_test)
 cairn_joined_tests(cluster_tests PCH grpc TIMEOUT 600
-  PARTS cairn_sim_test kv_managed_test kv_membership_test kv_repair_test kv_supervisor_test kv_takeover_test)
+  PARTS cairn_sim_test kv_assembly_test kv_managed_test kv_membership_test kv_repair_test kv_supervisor_test kv_takeover_test)
 cairn_joined_tests(tools_tests PCH grpc
   PARTS cairn_bench_test cairnctl_test cairnd_test fuzz_smoke_test kv_archive_test kv_objects_test)
 

@@ -2,9 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kv/datadir/data_directory.h"
-#include "kv/datadir/former_member.h"
-#include "kv/datadir/storage_guard.h"
+#include "kv/datadir/locked_directory.h"
 #include "kv/membership/membership_monitor.h"
 #include "kv/node/supervision/report_exchange.h"
 #include "raft/base/assert.h"

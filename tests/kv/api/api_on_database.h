@@ -16,13 +16,13 @@
 #include <vector>
 
 #include "etcd/rpc.grpc.pb.h"
-#include "kv/api/server.h"
 #include "kv/apply/database.h"
 #include "kv/lease/lease_table.h"
 #include "kv/lease/promises.h"
 #include "kv/model/message_writer.h"
 #include "kv/watch/hub.h"
 #include "tests/eventually.h"
+#include "tests/kv/api/core_server.h"
 #include "tests/kv/api/fake_group.h"
 #include "tests/kv/api/snapshot_of.h"
 #include "tests/kv/apply/member_under_test.h"
@@ -50,7 +50,7 @@ class ApiOnDatabase : public testing::Test {
     options.lease_clock = [this] { return LeasePromise::Time(std::chrono::milliseconds(lease_clock_ms_)); };
     options.pollers = 2;  // So that calls really are spread.
     server_ =
-        ApiServer::Start(
+        CoreServer::Start(
             options,
             {.group = *group_,
              .reader = database_->reader(),
@@ -230,7 +230,7 @@ class ApiOnDatabase : public testing::Test {
   std::unique_ptr<KvDatabase> database_;
   std::unique_ptr<Hub> hub_;
   std::unique_ptr<FakeGroup> group_;
-  std::unique_ptr<ApiServer> server_;
+  std::unique_ptr<CoreServer> server_;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
   std::unique_ptr<etcdserverpb::Lease::Stub> lease_;

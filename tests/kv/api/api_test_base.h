@@ -8,8 +8,8 @@
 #include <string>
 
 #include "etcd/rpc.grpc.pb.h"
-#include "kv/api/server.h"
 #include "kv/membership/member_changes.h"
+#include "tests/kv/api/core_server.h"
 #include "tests/kv/api/fake_group.h"
 #include "tests/kv/api/fake_hub.h"
 #include "tests/kv/api/fake_store.h"
@@ -82,7 +82,7 @@ class ApiTest : public testing::Test {
 
   // Once per test, after options_ is as the test wants it.
   void Start() {
-    auto started = ApiServer::Start(options_, Dependencies());
+    auto started = CoreServer::Start(options_, Dependencies());
     ASSERT_TRUE(started.ok()) << started.status();
     server_ = *std::move(started);
     port_ = server_->ports().at(0);
@@ -172,7 +172,7 @@ class ApiTest : public testing::Test {
   raft::ReplicaMetrics replica_metrics_;
   raft::TransportStats transport_stats_;
 
-  std::unique_ptr<ApiServer> server_;
+  std::unique_ptr<CoreServer> server_;
   std::uint16_t port_ = 0;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;

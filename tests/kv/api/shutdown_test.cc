@@ -296,7 +296,7 @@ TEST_F(Shutdown, ClosesTheSocketsAndTheSilentConnections) {
 TEST_F(Shutdown, AnAddressThatIsTakenIsRejectedBeforeAnythingRuns) {
   Start();
   options_.listen[0].port = port_;
-  const auto second = ApiServer::Start(options_, Dependencies());
+  const auto second = CoreServer::Start(options_, Dependencies());
   ASSERT_FALSE(second.ok());
   EXPECT_EQ(MessageOf(second.status()),
             "cannot listen on 127.0.0.1:" + std::to_string(port_) + ": Address already in use");

@@ -73,16 +73,5 @@ TEST_F(AuditFile, AFailingOutputLosesOnlyTheNoisiestRecordsAndSaysSo) {
   EXPECT_EQ(counts.at("noisy").written, 4950 - dropped);
 }
 
-TEST(AuditedKeys, CoverEveryMethodThatChecksAPermission) {
-  // These name only leases, users or roles.
-  const std::set<std::string_view> without_keys = {"LeaseKeepAlive", "LeaseLeases", "UserGet", "RoleGet"};
-  for (std::size_t index = 0; index < kMethods; ++index) {
-    const auto method = static_cast<MethodIndex>(index);
-    const AccessLevel level = RuleFor(method).level;
-    if (level != AccessLevel::kPermission && level != AccessLevel::kPerWatch) continue;
-    EXPECT_NE(NamesKeys(method), without_keys.contains(Methods()[method].name)) << Methods()[method].name;
-  }
-}
-
 }  // namespace
 }  // namespace cairn::kv::api

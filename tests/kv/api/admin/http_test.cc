@@ -139,7 +139,7 @@ TEST_F(Http, APortForProbesBoundsItsSilentConnections) {
 TEST_F(Http, APortForProbesThatIsTakenIsAnError) {
   Start();
   options_.listen_probes = {{.host = "127.0.0.1", .port = port_}};
-  const auto second = ApiServer::Start(options_, Dependencies());
+  const auto second = CoreServer::Start(options_, Dependencies());
   ASSERT_FALSE(second.ok());
   EXPECT_NE(second.status().message().find(std::to_string(port_)), std::string_view::npos);
 }
@@ -345,7 +345,8 @@ TEST_F(Http, MetricsAreThereFromTheStart) {
        }) {
     EXPECT_NE(http_response.find("\n" + line), std::string::npos) << line;
   }
-  for (const Method& method : Methods()) {
+  for (const Method* const row : server_->backend->methods.of_clients()) {
+    const Method& method = *row;
     const std::string labels = "{grpc_type=\"" + std::string(RpcTypeName(method.type)) +
                                "\",grpc_service=\"" + std::string(method.service) + "\",grpc_method=\"" +
                                std::string(method.name) + "\"";

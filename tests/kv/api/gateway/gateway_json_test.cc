@@ -8,6 +8,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/gateway/gateway.h"
+#include "kv/api/services/services.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -64,14 +65,17 @@ TEST(GatewayJson, ManyUnknownFieldsAreIgnored) {
 }
 
 TEST(GatewayPaths, NameMethodsUnderEveryPrefix) {
-  const MethodIndex put = MethodNamed("etcdserverpb.KV", "Put");
+  MethodTable methods;
+  AddKvMethods(methods);
+  const Method* const put = methods.Find("/etcdserverpb.KV/Put");
+  ASSERT_NE(put, nullptr);
   for (const std::string prefix : {"/v3", "/v3beta", "/v3alpha"}) {
-    EXPECT_EQ(FindGatewayMethod(prefix + "/kv/put"), put) << prefix;
+    EXPECT_EQ(FindGatewayMethod(methods, prefix + "/kv/put"), put) << prefix;
     EXPECT_TRUE(IsGatewayPath(prefix + "/anything"));
   }
   for (const std::string path : {"/v3", "/v3x/kv/put", "/v2/keys", "/kv/put"}) {
     EXPECT_FALSE(IsGatewayPath(path)) << path;
-    EXPECT_EQ(FindGatewayMethod(path), std::nullopt) << path;
+    EXPECT_EQ(FindGatewayMethod(methods, path), nullptr) << path;
   }
 }
 

@@ -93,10 +93,10 @@ TEST_F(LeaderRules, RequestsAreSentAwayBeforeWatches) {
 TEST_F(LeaderRules, ANewLockGetsThreeSecondsOfGrace) {
   options_.min_stream_grace = ApiOptions().min_stream_grace;
   group_.SetLeader(std::nullopt);
-  const auto backend = std::make_unique<Backend>(options_, Dependencies());
+  const auto backend = CoreBackend(options_, Dependencies());
   const auto is_sent_away = [&backend](std::string_view path) {
     CallContext call;
-    call.method = FindMethod(path).value();
+    call.method = backend->methods.Find(path);
     call.metadata.require_leader = true;
     return LacksRequiredLeader(*backend, call);
   };
@@ -146,10 +146,10 @@ TEST_F(LeaderRules, AGoClientsHoldGrowsWithTheStartAndWithItsDeadline) {
   confirm_start_ = [](raft::ReadDone done) { done(absl::UnavailableError("not yet")); };
   const std::atomic<bool> cancelled{false};
   bool is_held = false;
-  const auto backend = std::make_unique<Backend>(options_, Dependencies());
+  const auto backend = CoreBackend(options_, Dependencies());
   const auto hold = [&](steady_clock::duration timeout) {
     CallContext call;
-    call.method = FindMethod("/etcdserverpb.KV/Put").value();
+    call.method = backend->methods.Find("/etcdserverpb.KV/Put");
     call.metadata.api_version = "3.5";
     call.deadline = steady_clock::now() + timeout;
     is_held = true;
@@ -225,7 +225,7 @@ TEST_F(CatchingUp, ABalancedClientIsServedByTheOtherMember) {
   ASSERT_NO_FATAL_FAILURE(StartFollowing());
   ApiDependencies serving = Dependencies();
   serving.cluster.confirm_start = nullptr;
-  const std::unique_ptr<ApiServer> other = ApiServer::Start(options_, std::move(serving)).value();
+  const std::unique_ptr<CoreServer> other = CoreServer::Start(options_, std::move(serving)).value();
   grpc::ChannelArguments arguments;
   arguments.SetLoadBalancingPolicyName("round_robin");
   UseChannel(grpc::CreateCustomChannel("ipv4:" + Address(port_) + "," + Address(other->ports().at(0)),

@@ -109,7 +109,7 @@ TEST_F(Limits, LargeRequestsWaitInMemoryOrInAFileAndSmallOnesPassThem) {
   options_.max_request_bytes_in_flight = 3 << 20;
   ApiDependencies dependencies = Dependencies();
   dependencies.maintenance.disk_free = [] { return 1 << 30; };  // The fixture's disk has no space for them.
-  server_ = ApiServer::Start(options_, std::move(dependencies)).value();
+  server_ = CoreServer::Start(options_, std::move(dependencies)).value();
   port_ = server_->ports().at(0);
   kv_ = etcdserverpb::KV::NewStub(NewChannel());
   group_.Hold();

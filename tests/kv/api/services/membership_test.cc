@@ -8,7 +8,7 @@
 
 #include "cairn/member_changes.grpc.pb.h"
 #include "cairn/members.grpc.pb.h"
-#include "kv/api/peer/peer_services.h"
+#include "kv/api/rpc/peer_call.h"
 #include "kv/membership/peer_caller.h"
 #include "kv/model/errors.h"
 #include "tests/kv/api/api_test_base.h"
@@ -239,8 +239,10 @@ TEST_F(Membership, ALearnerServesOnlyStatusAndLocalReads) {
 class PeerMembership : public Membership {
  protected:
   void Serve() {
-    peer_ = PeerServices::Create(options_, Dependencies());
-    port_.options.handle_unary = [this](raft::UnaryRequest request) { peer_->Serve(std::move(request)); };
+    peer_ = CoreBackend(options_, Dependencies());
+    port_.options.handle_unary = [this](raft::UnaryRequest request) {
+      ServePeerCall(*peer_, std::move(request));
+    };
     ASSERT_TRUE(port_.Start().ok());
     stub_ = v1::MemberChanges::NewStub(
         grpc::CreateChannel(fmt::format("127.0.0.1:{}", port_.port()), grpc::InsecureChannelCredentials()));
@@ -254,7 +256,7 @@ class PeerMembership : public Membership {
     return stub_->Join(&context, request, &reply);
   }
 
-  std::unique_ptr<PeerServices> peer_;
+  std::unique_ptr<Backend> peer_;
   raft::testing::TestMember port_{1};
   std::unique_ptr<v1::MemberChanges::Stub> stub_;
 };

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "health/health.grpc.pb.h"
-#include "kv/api/peer/peer_services.h"
 #include "kv/api/protocol/methods.h"
+#include "kv/api/rpc/peer_call.h"
 #include "tests/kv/api/api_test_base.h"
 #include "tests/raft/transport/recorder.h"
 
@@ -289,12 +289,13 @@ TEST_F(Services, EveryMethodIsImplemented) {
   status.config = members_->config;
   group_.SetStatus(status);
   Start();
-  for (const Method& method : Methods()) {
+  for (const Method* const row : server_->backend->methods.of_clients()) {
+    const Method& method = *row;
     // These wait for requests, or for what there is to tell.
     const bool waits = method.name == "LeaseKeepAlive" || method.name == "Observe" || method.name == "Watch";
     if (waits || method.name == "Snapshot" || method.service == "grpc.health.v1.Health") continue;
     if (method.name == "Digest") continue;  // Ours, and the node's: there is none behind this server.
-    EXPECT_NE(Call(method.path).error_code(), grpc::StatusCode::UNIMPLEMENTED) << method.path;
+    EXPECT_NE(Call(std::string(method.path)).error_code(), grpc::StatusCode::UNIMPLEMENTED) << method.path;
   }
 }
 
@@ -326,9 +327,11 @@ TEST_F(Services, MalformedRequestsAreRejected) {
 }
 
 TEST_F(Services, ThePeerPortServesStatusAndMemberList) {
-  const auto peer = PeerServices::Create(options_, Dependencies());
+  const auto peer = CoreBackend(options_, Dependencies());
   raft::testing::TestMember port(1);
-  port.options.handle_unary = [&peer](raft::UnaryRequest request) { peer->Serve(std::move(request)); };
+  port.options.handle_unary = [&peer](raft::UnaryRequest request) {
+    ServePeerCall(*peer, std::move(request));
+  };
   ASSERT_TRUE(port.Start().ok());
   const auto channel =
       grpc::CreateChannel(fmt::format("127.0.0.1:{}", port.port()), grpc::InsecureChannelCredentials());

@@ -5,6 +5,8 @@
 #include <cstring>
 #include <functional>
 
+#include "kv/api/async/task.h"
+#include "kv/api/rpc/server_call.h"
 #include "raft/base/rng.h"
 
 namespace cairn::kv::api {
@@ -87,10 +89,35 @@ void FakeHttp::Handle(const HttpRequest& request, const HttpBody& body, const Ht
     exchange.Write(Bytes::Own(body.bytes), nullptr, [exchange] { exchange.End("end"); });
 }
 
+namespace {
+
+// The harness calls no handler, but a row needs one of its kind.
+const MethodTable& HarnessMethods() {
+  static const MethodTable* const methods = [] {
+    const auto unary = [](UnaryCall& /*call*/) -> Task { return absl::OkStatus(); };
+    const auto stream = [](ServerCall& /*call*/) -> std::unique_ptr<StreamDriver> { return nullptr; };
+    auto* const table = new MethodTable;
+    for (const char* const path : {kManualPath, "/etcdserverpb.KV/Txn"})
+      table->Add({.path = path, .access = AccessLevel::kNothing, .unary = unary});
+    table->Add(
+        {.path = kEchoPath, .access = AccessLevel::kNothing, .type = RpcType::kBidiStream, .stream = stream});
+    table->Add({.path = "/etcdserverpb.Lease/LeaseKeepAlive",
+                .access = AccessLevel::kNothing,
+                .type = RpcType::kBidiStream,
+                .urgent = true,
+                .stream = stream});
+    return table;
+  }();
+  return *methods;
+}
+
+}  // namespace
+
 PortHarness::PortHarness(const PortLimits& limits, std::shared_ptr<FakeHttp> with_http)
     : http(std::move(with_http)),
       files(limits.file_bytes),
       port{.http = limits.for_peers ? nullptr : &http->server,
+           .methods = &HarnessMethods(),
            .files = files,
            .rejections = rejections,
            .max_message_bytes = limits.max_message_bytes,
@@ -110,7 +137,7 @@ PortHarness::~PortHarness() {
 
 CallStream::Handler& PortHarness::BeginCall(CallStream& stream, CallContext&& context) {
   FakeCall& call = calls.emplace_back(stream, std::move(context));
-  if (call.context.method != FindMethod(kManualPath)) call.Echo();
+  if (call.context.method != HarnessMethods().Find(kManualPath)) call.Echo();
   return call;
 }
 
