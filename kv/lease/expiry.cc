@@ -22,14 +22,14 @@ std::vector<LeaseId> ExpiryQueue::Next(const LeaseTable& leases, ClusterTime tim
     BeginPass(leases, time, per_entry);
     take();
   }
-  // The entry may fail, or leave some of them for the next one.
+  // The chosen leases stay in the pass, because their entry may fail, or expire only some of them.
   pass_.insert(pass_.end(), due.rbegin(), due.rend());
   return due;
 }
 
 void ExpiryQueue::BeginPass(const LeaseTable& leases, ClusterTime time, std::size_t per_entry) {
   const std::size_t max = kMaxPassEntries * per_entry;
-  // Half of a pass at most, so that leases which keep waiting hold up no others.
+  // Held leases fill at most half of a pass, so that those which keep waiting delay no others.
   for (; !held_.empty() && held_.begin()->first <= time && pass_.size() < max / 2; held_.erase(held_.begin()))
     pass_.push_back(held_.begin()->second);
   for (const LeaseTable::Position& position : leases.DueBy(time, max - pass_.size(), taken_)) {

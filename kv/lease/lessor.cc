@@ -36,6 +36,15 @@ Lessor::Outcome Lessor::Serve(Turn turn) {
   return outcome;
 }
 
+// Appends one entry for the leases and sessions that are due by `time`, which lags by at least the grace
+// period. A lease that is past its deadline still waits:
+//
+// - until EndOf(), because an earlier leader may have promised time that it did not log;
+// - while it has an unlogged renewal, or an unapplied entry names it; or
+// - until the disk space for deleting its keys is claimed.
+//
+// Say that a lease has a TTL of 10 s and its deadline at 10 s. It expires at 10.7 s, but under a leader that
+// was elected at 8 s, it expires at 18.7 s.
 void Lessor::Expire(const Turn& turn, const LeaseState& state, ClusterTime time, bool records_time) {
   Term& term = *term_;
   v1::ExpireLeases body;

@@ -43,6 +43,10 @@ void LeasePromises::Send(Request request) {
   });
 }
 
+// Turns the leader's response into a promise. This member cannot tell when the leader responded, so it counts
+// the certain time from `sent`. A renewal also gets the grace period, by which every lease expires late. If
+// 10 s are certain, the client is told 10 s after a round trip of up to 0.7 s, and 6 s after one of 4 s. With
+// less than a second left the renewal is repeated, because a client reads a TTL of 0 as an expired lease.
 void LeasePromises::OnResponse(Request request, Time sent, const absl::StatusOr<std::string>& body) {
   if (absl::IsUnimplemented(body.status())) return SendThroughLog(std::move(request));
   if (raft::RaftErrorOf(body.status()) == raft::RaftError::kLost) return Repeat(std::move(request));
@@ -80,7 +84,7 @@ void LeasePromises::SendThroughLog(Request request) {
   });
 }
 
-// The leader holds a call for which it has no result, so this needs no pause.
+// A repetition needs no pause, because the leader delays its response while it has no result.
 void LeasePromises::Repeat(Request request) {
   if (stopped_)
     return request.done(raft::MakeRaftError(raft::RaftError::kStopped, "this member is shutting down"));

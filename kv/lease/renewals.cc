@@ -17,10 +17,11 @@ using Response = v1::LeaseCallResponse;
 constexpr std::uint64_t kEntryIntervalMs = 275;
 constexpr int kMaxLeasesPerEntry = 16'384;
 
-// A call waits this long for the log. With its way to the caller, it then still fits into kLeaseGrace.
+// The longest time that a call waits for the log. The rest of kLeaseGrace is left for the round trip.
 constexpr std::uint64_t kLogWaitMs = 500;
 constexpr std::uint64_t kQuickCommitMs = 50;
-// Waits with shorter pauses than this belong to one series.
+// A series is a period in which calls keep waiting for the log, as when a client renews many leases one after
+// the other. It ends once no call has waited for this long. ShouldWait() waits less in a long series.
 constexpr std::uint64_t kSeriesPauseMs = 1000;
 constexpr std::uint64_t kLongSeriesMs = 5000;
 
@@ -42,10 +43,11 @@ std::vector<Renewals::Call> Renewals::Respond(Turn& turn, const LeaseState& stat
   std::vector<Call> responses;
   const auto respond = [&](Request& request) {
     Response response = Decide(request, turn, *state.leases);
-    // Leases may be etcd's, or the table may be corrupt.
+    // The table cannot back a promise while etcd is followed or the CORRUPT alarm is raised.
     if (state.expiry_suspended) response.set_result(Response::USE_LOG);
     if (ShouldWait(request, response, turn.now)) return false;
-    // The member counts from when it asked, but the promise dates from the term's first commit.
+    // A call may have waited for the term's first commit. The certain time counts from the end of that wait,
+    // but the calling member counts from when it sent the call, so the wait is added.
     if (const auto arrived = request.call.arrived)
       response.set_certain_ms(response.certain_ms() + request.began.value() - arrived->value());
     responses.emplace_back(std::move(request.call)).body = response.SerializeAsString();
@@ -72,7 +74,13 @@ std::vector<Renewals::Call> Renewals::Respond(Turn& turn, const LeaseState& stat
   return responses;
 }
 
-// The applier changes the table meanwhile, but only by entries that are committed and still in `tail_`.
+// Decides how much time is certain for a lease: the lesser of what this leader will honour, and what a later
+// one would, whichever renewals it lacks. Say that the TTL and the slack are 10 s, and the logged deadline is
+// at 10 s. A renewal at 8 s gets the whole TTL. One at 14 s gets 6 s while it is not committed, because no
+// later leader would keep the lease beyond 20 s.
+//
+// The result is UNDECIDED while the table may be outdated (LeaseTail::IsChanging()). The applier changes the
+// table concurrently, but only by entries that are committed and still in `tail_`.
 Response Renewals::Decide(const Request& request, const Turn& turn, const LeaseTable& leases) const {
   Response response;
   if (tail_.IsChanging(request.id, turn.commit)) return response;
@@ -88,9 +96,14 @@ Response Renewals::Decide(const Request& request, const Turn& turn, const LeaseT
   return response;
 }
 
-// etcd always responds with the granted TTL, which is worth a commit. But a client that renews many leases
-// one after the other would lose some on a slow disk. So in a long series of waits, a lease with half of its
-// TTL gone waits only for a quick commit.
+// Decides whether a call waits for the log, for at most 500 ms, or gets `response` now. An undecided call
+// waits. So does a renewal that the slack does not cover, unless commits take 500 ms or more, because etcd
+// always responds with the granted TTL. A lease of an hour that is renewed after 20 minutes is certain for
+// 40.5 minutes at once, and for the whole hour after the commit.
+//
+// But a client that renews many leases one after the other would lose some if each waited for a slow disk. So
+// once a series of waits has lasted 5 s, a lease with less than half of its TTL certain waits only if commits
+// take less than 50 ms.
 bool Renewals::ShouldWait(const Request& request, const Response& response, raft::MonotonicTime now) const {
   if (now.value() - request.began.value() >= kLogWaitMs) return false;
   if (response.result() != Response::EXISTS) return response.result() == Response::UNDECIDED;
@@ -102,6 +115,9 @@ bool Renewals::ShouldWait(const Request& request, const Response& response, raft
   return commit_ms_ < (is_behind ? kQuickCommitMs : kLogWaitMs);
 }
 
+// Logs the renewals that have gathered. Each entry costs every member a sync, so they are normally logged
+// together every 275 ms: 1,000 renewals a second take fewer than four entries. They are logged sooner if the
+// leader is about to leave, or if a call waits for one of them and no earlier renewal entry is uncommitted.
 void Renewals::Append(const Turn& turn) {
   if (unlogged_.empty() || turn.log_is_full) return;
   if (turn.now < next_entry_at_ && !turn.is_leaving && !(is_awaited_ && uncommitted_.empty())) return;

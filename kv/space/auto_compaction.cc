@@ -48,6 +48,10 @@ std::optional<Revision> CompactionSchedule::Step(Time now, Revision current, boo
   return target;
 }
 
+// Chooses a compaction when puts are about to be rejected. History is given up in steps, so that no more is
+// lost once enough space is free. Each step takes the greatest age whose revision is not yet compacted: with
+// a retention of an hour, it tries 60, 30, 15, 7.5 and 5 minutes. An age is rounded up to a sample, so the
+// history that stays may be longer.
 std::optional<Revision> CompactionSchedule::StepUrgently(Time now) {
   if (max_samples_ == 0 || now < next_urgent_step_) return std::nullopt;
   next_urgent_step_ = now + kUrgentPause;
@@ -61,7 +65,9 @@ std::optional<Revision> CompactionSchedule::StepUrgently(Time now) {
   }
 }
 
-// Samples are at least a step apart, and the last one was taken less than a step ago.
+// Returns the newest sample that is certain to have this age, or asks the store if no sample is that old.
+// Samples have no timestamps, but they are at least `step_` apart, which gives a lower bound for each one's
+// age.
 std::optional<Revision> CompactionSchedule::RevisionOfAge(Time now, milliseconds age) const {
   const milliseconds age_of_last = std::chrono::floor<milliseconds>(now - (next_sample_ - step_));
   const auto steps =

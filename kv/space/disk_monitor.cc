@@ -56,20 +56,25 @@ bool DiskMonitor::Step() {
   UpdateLow(data_, available);
   UpdateLow(log_, log->free);
   free_.store(std::min(available, log->free));
-  // A waiting write knows better than the measurement, which shows neither quotas nor inodes.
+  // A write that waits for space makes the disk low, because the measurement shows neither file system quotas
+  // nor a lack of inodes.
   if (!files::WaitingCall().empty()) return data_.low = true;
-  // The reserve takes no more than it leaves, or writes would shrink it again at once.
+  // The reserve grows to at most half of the free space, or writes would shrink it again at once.
   if (!reserve_->GrowTo(std::min(reserve_bytes_, data_.free / 2))) reserve_bytes_ = 0;
   return data_.low || log_.low;
 }
 
-// A deletion frees space only when a compaction rewrites tables, so it must leave the space for one of them.
-// That never takes more than a quarter of what is left when puts stop.
+// Decides how many bytes further entries may take on this member's disks. Three things come off the data
+// disk's free space, which includes the reserve: the floor for the log and flushes, what applied entries have
+// yet to write, and one table. A deletion frees space only when RocksDB rewrites tables, so it must leave the
+// space for one. That table counts for at most a quarter of what is free when puts stop.
 //
 // Another program may have left less than that. The store may then still grow by a quarter of the floor, so
-// that locks are released, leases expire, and keys can be deleted in small parts.
+// that locks are released, leases expire, and keys can be deleted in small parts. With the defaults on a
+// large disk, the floor is 16 MiB, the table counts for up to 80 MiB, and this allowance is 4 MiB.
 //
-// A low log disk is the majority's business, like a low data disk.
+// A low log disk sets no limit here. It is reported like a low data disk, and puts are rejected unless a
+// majority of voters has free space.
 SpaceAccount::Measurement DiskMonitor::Spendable(const StoreNeeds& store) {
   if (sufficient_bytes() == 0) return {.low = data_.low};
   reserve_->SetFloor(floor_ + store.unwritten);

@@ -10,7 +10,13 @@ constexpr std::size_t kMaxPricesPerStep = 8192;
 
 }  // namespace
 
-// No client waits for an expiry, so it is appended at once and the claim is reported afterwards.
+// Decides whether the disks have the space to delete an overdue lease's keys. While all keys together could
+// be deleted, no claim is needed, and the result is a null pointer. Otherwise the first call only registers
+// the lease, Step() reads its price from the store, and a later call claims those bytes. With a budget of
+// 1000 bytes, a lease that costs 600 expires, and one that costs 700 waits while the first claim counts.
+//
+// Unlike a client's deletion, an expiry does not wait for SpaceAccount::Confirm(). It is appended at once,
+// and a large claim is reported afterwards.
 std::optional<std::shared_ptr<void>> ExpiryClaims::TryClaim(LeaseId id) {
   const std::uint64_t budget = account_.deletion_budget();
   if (budget == SpaceAccount::kUnlimited) return nullptr;

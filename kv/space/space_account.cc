@@ -54,7 +54,15 @@ void SpaceAccount::OnReport(const DiskReport& report) {
   UpdateLimits();
 }
 
-// Members report their figures only while one of them is short of space, so a healthy cluster writes nothing.
+// Decides whether this member proposes a report of its disk. Each report is a log entry, so a cluster with
+// enough space writes none. One is due if:
+//
+// - the replicated state is wrong about whether this disk is low;
+// - the other members have to learn of a claim or of its withdrawal; or
+// - any member is short of space, and this member's last report is missing, old or inaccurate.
+//
+// A report is inaccurate once a figure has moved by an eighth of the spendable bytes. After a report of
+// 3000 MB, a fall to 2900 MB is not reported, and one to 2500 MB is.
 std::optional<DiskReport> SpaceAccount::DueReport(bool listed_as_low) const {
   const absl::MutexLock lock(&mu_);
   const DiskReport now{.member = self_,
@@ -81,9 +89,9 @@ std::optional<DiskReport> SpaceAccount::DueReport(bool listed_as_low) const {
 
 // The cluster admits entries that a minority may lack the space for. Such a member falls behind instead of
 // filling its disk, and continues once a backup has ended, its compactor has caught up or an operator has
-// made room. Members that the cluster needs must not wait: their puts are rejected, their deletions were
-// priced to fit, and those are the only way out. Until its own report is applied, a member cannot tell which
-// it is, so it waits only at the last moment.
+// freed space. Members that the cluster needs must not wait: their puts are rejected, their deletions were
+// priced to fit, and they must apply those to free any space. Until its own report is applied, a member
+// cannot tell whether the cluster needs it, so it keeps at most the floor.
 Room::Kept SpaceAccount::KeptByApplier(bool listed_as_low, bool majority_is_low) const {
   const absl::MutexLock lock(&mu_);
   if (!own_.low) return Room::Kept::kNothing;
@@ -91,12 +99,14 @@ Room::Kept SpaceAccount::KeptByApplier(bool listed_as_low, bool majority_is_low)
   return majority_is_low ? Room::Kept::kNothing : Room::Kept::kFloor;
 }
 
-// As with puts, a minority that is out of space does not stop the cluster. But members with equal volumes
-// always differ a little, so each counts that has at least half of what a majority has.
+// Decides how many bytes the cluster may still spend. As with puts, a minority that is out of space must not
+// stop the cluster. But members with equal volumes always differ a little, and none of those should be left
+// behind. So the result is the lowest figure that is at least half of what a majority of the voters has.
+// Voters with 100, 100 and 60 MB may spend 60 MB; voters with 100, 100 and 10 MB may spend 100 MB.
 //
-// A member without a report is taken to have what this one has. A report may be from before entries that this
-// member has applied, so it counts as more than this member's figure only as far as the growth of the store
-// does not explain the difference.
+// A voter without a report is taken to have what this member has. A report may predate entries that this
+// member has applied, so a figure above this member's is reduced by the store's growth since the report,
+// though not below this member's.
 std::uint64_t SpaceAccount::ClusterSpendable() const {
   std::vector<std::uint64_t> figures;
   for (const raft::NodeId voter : own_.voters) {
@@ -118,7 +128,7 @@ std::uint64_t SpaceAccount::ClaimedByOthers() const {
   return claimed;
 }
 
-// What each member may admit without the others knowing. Together that is half of `bytes`.
+// What each voter may admit without telling the others. All shares together are half of `bytes`.
 std::uint64_t SpaceAccount::ShareOf(std::uint64_t bytes) const {
   return bytes / 2 / std::max<std::size_t>(own_.voters.size(), 1);
 }
@@ -135,9 +145,13 @@ void SpaceAccount::UpdateLimits() {
   put_limit_ = for_puts > kAmpleBytes ? kUnlimited : std::max(ShareOf(for_puts), kMinPutLimit);
 }
 
-// This only paces puts, so that the low threshold stops them in time. A put takes space in the log and in the
-// store. One that exceeds the limit is the last to be admitted, so a large one waits no longer than a small
-// one.
+// Decides whether a put may be proposed now. This only paces puts, so that a burst cannot fill the disk
+// before a measurement finds it low. A put counts twice, for the log and for the store. With 120 MB spendable
+// and three voters, this member's share is 20 MB, so the eleventh put of 1 MB waits until an earlier one has
+// ended and the disk has been measured again.
+//
+// A put is admitted whenever the limit is not yet reached, whatever its size, so a large one waits no longer
+// than a small one.
 bool SpaceAccount::TryClaimPuts(std::uint64_t bytes, Claim& claim) {
   const std::uint64_t limit = put_limit_.load(std::memory_order_relaxed);
   if (limit == kUnlimited || bytes == 0) return true;
@@ -148,8 +162,12 @@ bool SpaceAccount::TryClaimPuts(std::uint64_t bytes, Claim& claim) {
   return true;
 }
 
-// Deletions through several members must not spend the same bytes. One that exceeds this member's share is
-// therefore reported first. The log orders the reports, and a claim yields to those that precede it.
+// Claims the bytes of a deletion, if they fit beside this member's other claims and those that the other
+// members have reported. Deletions through several members must not spend the same bytes. So a claim that
+// takes this member's total above half of its share needs a report, and Confirm() then decides.
+//
+// With a budget of 120 MiB, three voters and no claims elsewhere, the share is 20 MiB. Claims need no report
+// up to a total of 10 MiB, and one of at most 80 KiB never does.
 bool SpaceAccount::TryClaimDeletions(std::uint64_t bytes, Report report, Claim& claim) {
   if (bytes == 0) return true;
   const absl::MutexLock lock(&mu_);
@@ -168,6 +186,10 @@ bool SpaceAccount::TryClaimDeletions(std::uint64_t bytes, Report report, Claim& 
   return true;
 }
 
+// Decides on a claim that needed a report, once a report that includes it is applied. The log orders the
+// members' reports, and a claim yields to those that were reported before it. If two members each claim 60 MB
+// of a budget of 100 MB, the one whose report comes first in the log is confirmed, and the other withdraws
+// its claim.
 SpaceAccount::Confirmation SpaceAccount::Confirm(Claim& claim) {
   if (claim.awaited_report_ == 0) return Confirmation::kConfirmed;
   const absl::MutexLock lock(&mu_);

@@ -27,9 +27,12 @@ HistoryNeed NeedOfHistorySpace(const SpaceInUse& space) {
   return is_needed ? HistoryNeed::kRetention : HistoryNeed::kKeepAll;
 }
 
-// Dead bytes must not raise the alarm, also before they are counted. After a start or a snapshot, any part of
-// the store may be dead, so only its growth is added to the last known size. A compaction is taken to have
-// freed a quarter.
+// Dead bytes must not raise the NOSPACE alarm, but `in_use` includes them until the store has counted them.
+// Meanwhile the size is an estimate: the last counted size plus the growth since the counting began, less a
+// quarter that the compaction is taken to have freed. A store that had 800 MB and grows by 40 MB counts as
+// 630 MB.
+//
+// Only the growth is added, because after a start or a Raft snapshot any part of `in_use` may be dead.
 std::uint64_t SizeForQuota::Measure(const Reader::Sizes& sizes) {
   if (!sizes.counting) {
     uncounted_from_ = UINT64_MAX;

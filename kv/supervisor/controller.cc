@@ -26,6 +26,10 @@ std::array<std::string, 2> HostKeysOf(const MemberInfo& member) {
 
 }  // namespace
 
+// The earliest time at which a host gets another member ID, which is the later of two limits. The first slows
+// a host that fails at each start: after three attempts without joining it waits 2 s, then 4 s, and so on up
+// to ten minutes. The second is a token bucket for a host that joins and then loses its disk each time: it
+// holds 50 IDs, and gains one every ten minutes.
 Time JoinBackoff::Host::NextAttempt() const {
   const int doublings = std::min(attempts - kFreeAttempts, 10);
   const auto delay =
@@ -129,8 +133,10 @@ absl::StatusOr<Predecessors> FindPredecessors(const Members& members, const Appl
                   unmatched.front()));
 }
 
-// A host that has left keeps running, with the name that its successor has now. Neither an empty disk, nor a
-// free place, nor that successor's reboot shows that the operator wants it back. A member at its URL does.
+// Keeps out a host whose member an operator has removed or replaced. Such a host may keep running and
+// applying, with the name that its successor now has. An empty disk, a free place or the successor's reboot
+// does not show that the operator wants it back. Only a member that is listed at its URL does, as after
+// `member add`.
 absl::Status CheckNotRetired(const Members& members, const Applicant& applicant, const MemberInfo* voter) {
   if (std::ranges::any_of(members.members,
                           [&](const MemberInfo& each) { return SharePeerUrl(each, applicant.member); }))
@@ -266,7 +272,10 @@ absl::StatusOr<MembershipController::Enrollment> MembershipController::PlanEnrol
   return enrollment;
 }
 
-// The first names get the free places, since the last ones are those that leave.
+// Decides whether the declared size has a place for an applicant that replaces no member. A shrink removes
+// the last names, so the first names get the free places: an applicant also counts those that wait with an
+// earlier name. If n4 and n5 wait and the size rises from 3 to 4, n4 gets the place even if n5 asks first. An
+// applicant without a place may ask for a larger size with --grow-to.
 absl::Status MembershipController::CheckRoom(const Members& members, const Applicant& applicant) {
   const std::string& name = applicant.member.name;
   if (waiting_.size() < kMaxApplications) waiting_[name] = now_;
@@ -309,6 +318,13 @@ MembershipController::Action MembershipController::PlanNext(const ClusterView& v
   return members.config.voters.size() > members.declared_size ? PlanShrink(view) : Action();
 }
 
+// Decides whether an enrolled learner is removed, is promoted, or waits. It is removed if the declared size
+// has no place for it, if its predecessor has returned, or after a minute of silence. It is promoted once it
+// has caught up and its predecessor, if any, has stopped. The same change removes the predecessor, so the
+// number of voters stays constant.
+//
+// Say that n3 is down, and another host enrolls under its name. If n3 responds again before the promotion, n3
+// stays a voter, and the learner is removed.
 MembershipController::Action MembershipController::PlanForLearner(const ClusterView& view,
                                                                   const MemberInfo& learner,
                                                                   bool has_room) const {
@@ -338,8 +354,13 @@ MembershipController::Action MembershipController::PlanForLearner(const ClusterV
   return RequireActiveQuorum(view, action.change).ok() ? action : Action();
 }
 
-// The last name leaves, because a StatefulSet deletes its highest ordinals. A removal takes effect when it is
-// appended, so those that remain must have a healthy majority, or nothing would be committed any more.
+// Chooses the voter that leaves a cluster above its declared size. It is the one whose name sorts last,
+// because a StatefulSet deletes its highest ordinals. A removal takes effect when it is appended, so those
+// that remain must have a healthy majority, or nothing would be committed any more. A leader that has to
+// leave transfers the leadership first.
+//
+// A voter that runs is not removed while one that stays is down. In a shrink from five to three with n2 down,
+// n5 stays until n2 is repaired or removed.
 MembershipController::Action MembershipController::PlanShrink(const ClusterView& view) const {
   std::vector<MemberInfo> voters = ByName(view.members.members);
   std::erase_if(voters, [&](const MemberInfo& member) { return !view.members.config.IsVoter(member.id); });
@@ -354,7 +375,8 @@ MembershipController::Action MembershipController::PlanShrink(const ClusterView&
                                           "unhealthy; repair that member, or remove it",
                                           leaves.name, stays.name)};
   };
-  // Also of the final voters: stopping halfway would only lose redundancy.
+  // The voters need a healthy majority after this removal and after the last one, because a shrink that stops
+  // halfway would only lose redundancy.
   for (const std::size_t remaining : {voters.size() - 1, std::size_t{view.members.declared_size}}) {
     voters.resize(remaining);
     if (2 * std::ranges::count_if(voters, is_healthy) <= std::ssize(voters))

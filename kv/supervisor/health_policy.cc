@@ -17,7 +17,8 @@ using std::chrono::milliseconds;
 constexpr std::size_t kRecentSamples = Timing::kStable / Timing::kTick;
 constexpr std::size_t kCpuWindows = 5;
 constexpr int kStarvedWindows = 4;  // A single pause is no starvation.
-// A process that gets this much is late because of its own load, which would move with the leadership.
+// A process that uses this many cores is not starved. Its threads are late because of its own load, which
+// would move with the leadership.
 constexpr double kBusyCores = 0.4;
 
 }  // namespace
@@ -168,9 +169,13 @@ bool HealthPolicy::IsMuchBetter(const v1::HealthReport& peer) const {
   return peer.serves() && peer.symptom().empty() && !IsAlike(peer);
 }
 
-// A degraded member sends its clients away, which helps only if the others are better. Under an overload or a
-// slow shared disk all have the symptom, and degrading them would turn a slow cluster into an unavailable
-// one.
+// Decides whether this member's symptom makes it degraded. A degraded member sends its clients away, which
+// helps only if the others are better. Under an overload or a slow shared disk all have the symptom, and
+// degrading them would turn a slow cluster into an unavailable one. So the voters that are much better must
+// outnumber those that are alike, which have at least a quarter of this member's stall or delay.
+//
+// Of three voters, one that has stalled for 4 s is degraded if both others serve without a stall. It is not
+// if one of them has recently stalled for 1 s.
 bool HealthPolicy::IsOutlier(const raft::MemberConfig& config, const PeerView& peers) const {
   if (is_leader_ && symptom_->is_starvation() && now_ < overloaded_until_) return false;
   // Under equal CPU limits, starvation would move from follower to follower with the clients.
@@ -189,7 +194,8 @@ bool HealthPolicy::IsOutlier(const raft::MemberConfig& config, const PeerView& p
       ++alike;
     }
   }
-  // At least one member always stays ready.
+  // A degraded member stays so while any voter is much better. Degraded voters do not count, so at least one
+  // member always stays ready.
   return own_.degraded() ? better > 0 : better > alike;
 }
 

@@ -20,7 +20,7 @@ constexpr std::size_t kMaxContacts = 64;
 constexpr std::size_t kMaxContactBytes = 1024;
 constexpr std::uint64_t kLogAndReserveBytes = 256 << 20;
 
-// A second founding has the same cluster ID as the first.
+// The lineages must agree too, because a second founding with the same flags has the same cluster ID.
 bool AreOfOneCluster(const v1::MemberProbe& a, const v1::MemberProbe& b) {
   return a.cluster() == b.cluster() &&
          !raft::FindContradiction(raft::FromWire(a.lineage()), raft::FromWire(b.lineage()));
@@ -97,7 +97,8 @@ absl::Status CheckMayFound(const v1::MemberProbe& own, const ProbeRound& round,
                                                     ? " may not found a cluster; its log says why"
                                                     : " has another --initial-cluster or --restore-from"));
   }
-  // A founder that has begun has listened too, and would elect a leader without this one.
+  // The wait for members with data ends early if another founder has begun. That one has already waited, and
+  // would elect a leader without this process.
   if (has_begun || listened >= Timing::kFoundingWait) return absl::OkStatus();
   return absl::UnavailableError(
       "all founders are empty; listening for other members before founding the cluster");
@@ -186,6 +187,12 @@ absl::Status Joiner::CheckMounted(const ProbeRound& cluster) const {
   return absl::OkStatus();
 }
 
+// Plans the joining of a cluster that has a leader, and decides whether the former member's files are deleted
+// or set aside. They may be the last copy of some writes. So they are deleted only if space is short, and the
+// cluster has the same history and every entry that they know to be committed.
+//
+// Say that the cluster's store and the former files take 1000 MiB each. With 5000 MiB free, the files stay.
+// With 800 MiB free they are deleted, or the process waits if the cluster lacks some of their commits.
 absl::StatusOr<Joiner::Plan> Joiner::PlanJoin(const ProbeRound& cluster, Space space) const {
   Plan plan;
   std::uint64_t needed = 0;
@@ -206,7 +213,7 @@ absl::StatusOr<Joiner::Plan> Joiner::PlanJoin(const ProbeRound& cluster, Space s
                          !raft::FindContradiction(former, lineage) &&
                          raft::AtLeastAsUpToDate(lineage.committed, former.committed);
   }
-  // Compactions need some more than the store.
+  // Space is short below one and a half times the store, for compactions, plus the log and the reserve.
   plan.deletes_former_data = has_all_of_former && space.free < needed + needed / 2 + kLogAndReserveBytes;
   const std::uint64_t usable = space.free + (plan.deletes_former_data ? space.former : 0);
   if (usable >= needed) return plan;
@@ -231,7 +238,8 @@ absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono
   ProbeRound cluster = OwnClusterIn(round);
   if (std::ranges::any_of(cluster, has_leader)) {
     if (absl::Status one = CheckOneCluster(cluster); !one.ok()) {
-      // Another cluster may have been given a listed address. It then has no member at this one.
+      // A listed address may have been given to another cluster. That cluster has no member at this process's
+      // URL, which tells the two apart.
       std::erase_if(cluster, [](const auto& each) { return !each.second->lists_caller(); });
       if (!CheckOneCluster(cluster).ok() || std::ranges::none_of(cluster, has_leader)) return one;
     }
@@ -240,7 +248,8 @@ absl::StatusOr<Joiner::Plan> Joiner::Decide(const ProbeRound& round, std::chrono
   }
   if (!std::ranges::includes(std::views::keys(round), urls()))
     return absl::UnavailableError("a member with data has made contact");
-  // A cluster that exists has called within two probes.
+  // Wrong settings for a founding are fatal only if there is no cluster to join. A cluster that exists would
+  // have called within two probe intervals.
   if (!options_.may_found.ok() && waited >= 2 * Timing::kProbe &&
       CheckMayFound(own(), round, Timing::kFoundingWait).ok())
     return absl::PermissionDeniedError(options_.may_found.message());

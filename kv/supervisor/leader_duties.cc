@@ -38,7 +38,8 @@ void LeaderDuties::Observe(const Situation& situation, raft::Index confirmed) {
   controller_.Observe(facts.cluster(), std::move(fitness), facts.now);
 }
 
-// A member that only the leader cannot reach has not stopped.
+// Counts a member as running while a peer reports a stream with it. Otherwise a member that only the leader
+// cannot reach would seem to have stopped, and could be replaced.
 void LeaderDuties::AskAboutSilentMembers(const Step& step) {
   for (const MemberInfo* witness : step.Peers()) {
     const v1::PeerReport* const report = step.view.ConnectedReport(witness->id);
@@ -61,7 +62,9 @@ MembershipController::Action LeaderDuties::PlanNext(const Situation& situation, 
   return controller_.PlanNext(facts.cluster());
 }
 
-// A member without the flag would not act on the size.
+// Proposes the number of founders as the first declared size, or returns why that has to wait. The peers must
+// first have responded with --self-managed and the same token, because a member without that flag would not
+// act on the size.
 std::string LeaderDuties::DeclareFirstSize(const Step& step) {
   step.CallAllPeers(step.now() - Timing::kProbe);
   const auto agrees = [&](const v1::PeerReport* report) {

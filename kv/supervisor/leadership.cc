@@ -26,6 +26,13 @@ bool MustNotLead(const Situation& situation, raft::NodeId id) {
          (report != nullptr && (report->quarantined() || report->lacks_follow_flag()));
 }
 
+// Decides whether a transfer to the follower `id` would remedy `reason`. The less urgent the reason, the more
+// is asked of the follower. A leader that stops, is corrupt or lacks --follow-etcd takes any. A stalled one
+// needs a follower that is in sync and much healthier. The reasons from kStarved on must also cost nothing:
+// the follower must reach all of this leader's active followers, and the followed etcd if this leader does.
+//
+// If n1 leads and the link between n2 and n3 is cut, n1 transfers when it stalls, but not when it lacks CPU
+// time.
 bool Helps(LeaveReason reason, const Situation& situation, const HealthPolicy& health, raft::NodeId id,
            std::span<const raft::NodeId> staying) {
   using enum LeaveReason;

@@ -33,7 +33,8 @@ bool HasNewIncarnation(const Situation& own, const v1::SurveyState& peer) {
   return known && known->value() != peer.incarnation();
 }
 
-// As after a restore that keeps the cluster's ID, until that peer has been restored too.
+// Whether this member has entries, but the peer knows it with another incarnation. That happens after a
+// restore that keeps the cluster's ID, until the peer has been restored too.
 bool KnowsAnotherDirectory(const Situation& own, const v1::SurveyState& peer) {
   return !own.lineage.log_is_empty() && std::ranges::any_of(peer.lineage().members(), [&](const auto& each) {
     return each.id() == own.self().value() && each.incarnation() != own.options.incarnation.value();
@@ -75,7 +76,8 @@ bool PeerSurvey::Compare(const Situation& situation, const v1::SurveyState& peer
   }
   const raft::Lineage lineage = raft::FromWire(peer.lineage());
   const bool other_history = KnowsAnotherDirectory(situation, peer);
-  // A member that a leader has published is in a cluster of its own, which a split does not stop.
+  // Once a leader has published this member's incarnation, the member belongs to a working cluster, and a
+  // peer with another history does not stop it from voting.
   const bool is_published = lineage_.known().incarnations.contains(situation.self());
   lineage_.SetOtherHistory(id, other_history && !is_published && !situation.facts.raft.leader);
   const bool learns = !lost && !other_history && !situation.members().WasRemoved(id);
@@ -133,9 +135,13 @@ PeerSurvey::Round PeerSurvey::CollectRound(const Situation& situation, const Run
   return round;
 }
 
-// An empty member remembers a past while its holder is down, or stopping the survivor for a recovery would
-// let the others found a cluster. That ends when a peer has a leader to join, or when all peers are empty
-// too. Likewise a restored member stops waiting for a peer that has left, or is being restored.
+// Decides when this member drops what it has learned of another history. A member with an empty log remembers
+// that a peer had data, also while that peer is down. Say that n2 and n3 have lost their disks, and n1 is
+// stopped for the recovery: if they forgot n1's data, they would found an empty cluster. So they remember it
+// until a peer has a leader to join, or all peers respond and are empty too.
+//
+// Likewise a restored member does not vote while a peer knows it with another directory. That ends when the
+// peer leaves the cluster or is being restored too, or when this member's incarnation is published.
 void PeerSurvey::Forget(const Situation& situation, const Round& round) {
   const auto led = std::ranges::find_if(round.responses, [&](const v1::SurveyState& peer) {
     return peer.has_leader() && HasCommitted(peer) && IsOfCluster(situation, peer);
@@ -164,7 +170,8 @@ absl::Status PeerSurvey::EndRound(const Situation& situation, const Round& round
   if (round.other_past) lineage_.NoteSomePast();
   for (const v1::SurveyState& peer : round.responses) {
     Compare(situation, peer);
-    // Whatever its cluster ID: a restore changes that, but not the one that an empty member derives.
+    // A peer's commits count whatever its cluster ID is. A restore changes that ID, while an empty member
+    // still derives the old one from its flags.
     if (HasCommitted(peer)) lineage_.NoteSomePast();
     const bool lost = peer.caller_lost_data() && HasEntries(peer) && lineage_.log_is_empty();
     if (!lost) continue;

@@ -39,9 +39,10 @@ std::vector<const MemberInfo*> WitnessesAgainst(const Situation& situation,
   return witnesses;
 }
 
-// etcd ignores the token on a restart, so members drop it, change it or differ in it. Only one that comes
-// with a new address, and that no member is known to have had, says that the process is meant for another
-// cluster.
+// Whether the process's --initial-cluster-token shows that it is meant for another cluster. etcd ignores the
+// token on a restart, so operators drop or change it, and a mere difference proves nothing. It counts only if
+// the process advertises a new URL, its token differs from this member's and from every reported one, and
+// none of these tokens is the default.
 bool HasForeignToken(const Situation& situation, const RunCheck::Process& process) {
   const auto differs = [&](std::uint64_t token) { return token != 0 && token != process.token_checksum; };
   return process.token_checksum != 0 && differs(situation.options.token_checksum) &&
@@ -86,7 +87,8 @@ Verdict RunCheck::Judge(const Situation& situation, const Process& process) {
     raft::Index& claimed = peers_[process.member].claimed;
     claimed = std::max(claimed, process.last);
   }
-  // A process may already catch up from the leader, and its hellos and reports overtake each other.
+  // The longest log that the process has reported counts: it may already be catching up from the leader, and
+  // its hellos and reports can arrive out of order.
   const raft::Index earlier_last = std::exchange(claim->process, process).last;
   if (process.last != raft::Index{}) claim->process.last = std::max(process.last, earlier_last);
   claim->last = situation.now();
@@ -110,6 +112,15 @@ bool RunCheck::Rejects(const Situation& situation, const v1::PeerReport& report)
          });
 }
 
+// Decides whether a process may act as the member that it names. It is admitted unless there is evidence
+// against it, and is kept waiting while that is gathered. The evidence, in order:
+//
+// 1. This member or a connected peer has a stream with another process of that member.
+// 2. The process is not at the recorded URL, and another one responds there, or its token is foreign.
+// 3. Its log lacks entries that the member has acknowledged (VerdictOnOlderLog()).
+//
+// A copy of n3 that starts beside n3 is rejected by the first rule. If n3 is stopped and its current
+// directory starts on another host, no rule applies, and that process is n3.
 Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) const {
   const Process& process = claim.process;
   const MemberInfo* const member = situation.members().Find(process.member);
@@ -124,7 +135,9 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
   constexpr const char* kConnected = "member {:x} is connected to another process with its identity";
   if (situation.facts.streams.contains(member->id))
     return Rejection(fmt::format(kConnected, situation.self()));
-  // A probe names no process, and the handshake judges other directories.
+  // The rules below tell apart processes that run on copies of one data directory. They do not apply to a
+  // caller that has sent only a probe, which has no run ID, or to a process without the member's recorded
+  // incarnation. The transport's handshake rejects a wrong incarnation.
   if (process.run == raft::RunId{} || member->incarnation != process.incarnation)
     return {.kind = Verdict::Kind::kAdmitted};
   const std::vector<const MemberInfo*> witnesses = WitnessesAgainst(situation, process);
@@ -137,7 +150,8 @@ Verdict RunCheck::VerdictOn(const Situation& situation, const Claim& claim) cons
 
   // Of two processes without a stream, as after a power cut, the one at the recorded URL is the member, since
   // the operator has put that URL there. Without this rule, copies that have found each other would capture
-  // an original that starts. One that any peer rejects does not count, or two peers could each keep one out.
+  // an original that starts. A process at that URL is no evidence while any peer rejects it, or two peers
+  // could each keep one of the two out.
   const v1::PeerReport* const at_url = situation.view.ResponseOf(*member, recently);
   const bool is_at_url = process.was_dialled || (at_url != nullptr && at_url->run() == process.run.value());
   if (!is_at_url) {
@@ -202,8 +216,13 @@ void RunCheck::Run(const Step& step, raft::LineageTracker& lineage) {
   RecordAcknowledged(step, lineage);
 }
 
-// In an idle cluster a waiting copy would stay current, and take the member's place at its next restart. One
-// more entry, which only the member gets, makes the copy's log an older one for good, and marks no directory.
+// Gathers the evidence on a process that is not admitted, by calling its member's recorded URL and the peers
+// that are connected to another process of that member.
+//
+// In an idle cluster a rejected copy would keep a current log, and take the member's place at its next
+// restart. So if the copy's log ends where this member's does, say at index 100, this member proposes an
+// entry. Only the real member gets entry 101, and once it has acknowledged that, the copy has an older log
+// for good.
 void RunCheck::Investigate(const Step& step, Claim& claim) const {
   const Verdict::Kind verdict = VerdictOn(step, claim).kind;
   if (verdict == Verdict::Kind::kAdmitted) return;
@@ -218,8 +237,9 @@ void RunCheck::Investigate(const Step& step, Claim& claim) const {
   step.acts.appends_entry = true;
 }
 
-// A stream is evidence only while its process runs. That of a host that has lost power would keep
-// the restarted member out until it times out.
+// Pings a member's stream while another process claims to be that member, and closes it if nothing arrives. A
+// stream is evidence only while its process runs. After a host has lost power, its stream would otherwise
+// keep the restarted member out until it times out.
 void RunCheck::CheckDisputedStream(const Step& step, raft::NodeId member, Peer& peer) {
   const auto stream = step.facts.streams.find(member);
   if (stream == step.facts.streams.end() ||
@@ -241,10 +261,13 @@ void RunCheck::CheckDisputedStream(const Step& step, raft::NodeId member, Peer& 
        .evidence = "the stream has not responded to a ping"});
 }
 
-// An old host boots after a power cut, when nobody remembers anything, so what a member has acknowledged must
-// be on its peers' disks. A record for each entry would double the syncs. One is due as soon as it exposes a
-// log that was seen, since a directory that has just started may have been copied from there; otherwise once
-// a minute.
+// Decides when to store, in the lineage, the index that each peer has acknowledged. After a power cut, only
+// this record shows that a peer's old host boots with an older log. A record for each entry would double the
+// syncs, so one is written once a minute.
+//
+// It is written at once when a peer passes the log with which one of its processes started, since that
+// directory may have just been copied. If n3 starts with a log that ends at index 100, its acknowledgement of
+// 101 is recorded without delay, and exposes the directory that stayed behind.
 void RunCheck::RecordAcknowledged(const Step& step, raft::LineageTracker& lineage) {
   const bool is_due = std::ranges::any_of(peers_, [&](const auto& each) {
     const Peer& peer = each.second;

@@ -65,15 +65,19 @@ void Strangers::Note(const Sighting& sighting, Time now) {
     if (known_.size() == kMaxStrangers) known_.erase(std::ranges::min_element(known_, {}, &Known::last));
     found = known_.insert(known_.end(), {.stranger = {}, .run = sighting.run, .first = now, .last = now});
   }
-  // Another cluster that calls only now and then merely has a dead member at this address.
+  // Only a caller that keeps calling is reported, so a pause restarts the count. A cluster that calls now and
+  // then merely has a dead member at this address.
   const bool has_paused = sighting.kind != Stranger::COPY && now - found->last > Timing::kCurrent;
   if (std::exchange(found->run, sighting.run) != sighting.run || has_paused) found->first = now;
   found->stranger = std::move(stranger);
   found->last = now;
 }
 
-// A process that restarts after a crash is a copy too, until the stream of the previous one has ended. That
-// one ran beside it only if it has acknowledged entries since, later than any message that was on its way.
+// Finds the copies that ran beside their member's previous process and have since been admitted, for
+// WasCopy(). A process that restarts after a crash also looks like a copy, until the stream of the previous
+// one has ended. So two processes count as overlapping only if the copy has called for long enough to be
+// reported, or if the connected one acknowledges entries more than 500 ms after the copy's first call, which
+// is too late for a message that was in flight.
 void Strangers::NoteOverlaps(const Step& step) {
   for (Known& each : known_) {
     const raft::NodeId member{each.stranger.member()};

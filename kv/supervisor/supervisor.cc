@@ -18,7 +18,8 @@
 namespace cairn::kv::supervisor {
 namespace {
 
-// The leader's first report may be about the disk that this member had before its restart.
+// A member stops only after this many reports that it has lost entries, because the leader's first one may be
+// about the disk that it had before its restart.
 constexpr int kLossReports = 3;
 
 bool WaitsToJoin(const v1::PeerReport* report) {
@@ -129,7 +130,7 @@ v1::PeerReport Supervisor::Respond(const Facts& facts, const v1::PeerReport& cal
   if (ClusterOf(caller) == facts.raft.cluster) {
     response.set_caller_acknowledged(runs_.Acknowledged(id).value());
   } else if (id != raft::NodeId{} && !url.empty() && !facts.members->HasPeerUrl(url, {})) {
-    // At a member's URL it is a split history, which the survey reports.
+    // A caller of another cluster at a member's URL is no stranger: the survey reports it as a split history.
     strangers_.Note(
         {.kind = Strangers::Stranger::OTHER_CLUSTER, .run = run, .name = caller.name(), .url = url},
         facts.now);
@@ -168,7 +169,8 @@ void Supervisor::RespondToPeer(const Situation& situation, const v1::PeerReport&
   if (!options_.self_managed || caller.probe().state() != v1::MemberProbe::RUNNING) return;
   if (caller.probe().probe_leader()) {
     losses_.announced = facts.now;
-    // This member cannot ask a leader that joined after its disk was copied.
+    // A leader that joined after this member's disk was copied is missing from its member list, so this
+    // member cannot call back. The leader's call then counts as the report.
     if (facts.raft.leader == id && facts.members->Find(id) == nullptr) OnLossReported(facts.now);
   }
   response.mutable_probe()->set_caller_removed(response.caller_removed());
@@ -206,10 +208,12 @@ void Supervisor::Enter(State state) {
   lineage_.HoldElections(!std::holds_alternative<Serving>(state_));
 }
 
-// Peers know different things, so one may admit a copy that another rejects. The copy would then hold the
-// first one's stream against the member. So a process gives up all its streams while any peer rejects it. One
-// that has a leader has been admitted by that, and is never displaced; nor does the word of a rejected
-// process count.
+// Decides whether this process is rejected, and otherwise whether it may vote yet. Peers know different
+// things: n1 may know that a copy of n3 has an older log, while n2 does not and admits it. The copy's stream
+// with n2 would then keep the real n3 out. So a process gives up all its streams while any peer rejects it.
+//
+// A process that has a leader is never rejected, since that leader has admitted it. A rejection also does not
+// count if it comes from a process that is rejected itself.
 State Supervisor::NextState(const Step& step) const {
   std::string evidence = step.facts.raft.leader ? "" : FindRejection(step);
   if (evidence.empty()) return survey_.has_asked() ? State(Serving()) : State(Starting());
@@ -271,7 +275,8 @@ void Supervisor::RunRejected(const Step& step, const Rejected& rejected) {
 void Supervisor::RunMember(const Step& step, bool has_health_reports) {
   const raft::GroupStatus& status = step.facts.raft;
   CheckAddress(step);
-  // The lower ID usually dials. A leader that needs this member for its quorum would resign during that wait.
+  // The member with the lower ID usually dials. If a peer's calls to this member's URL hang, this member
+  // dials at once, because a leader that needs it for its quorum would resign in the meantime.
   for (const MemberInfo* peer : step.Peers()) {
     const v1::PeerReport* const report = view_.ResponseOf(*peer, step.now() - Timing::kTick);
     if (report != nullptr && report->caller_url_hangs() && !step.facts.streams.contains(peer->id))
@@ -279,8 +284,9 @@ void Supervisor::RunMember(const Step& step, bool has_health_reports) {
   }
   const std::vector<raft::NodeId> staying =
       options_.self_managed ? duties_.Run(step) : std::vector<raft::NodeId>();
-  // Any other loss of entries points to a faulty disk, and stays visible. A self-managed member replaces
-  // itself.
+  // A follower that lacks acknowledged entries gets them again only from a new leader. The leadership moves
+  // for that only if the follower is a copy that ran beside the member's previous process. Any other loss
+  // points to a faulty disk, and stays visible. A self-managed member replaces itself instead.
   const auto has_moved = [&](raft::NodeId id) { return strangers_.WasCopy(step.facts, id); };
   leadership_.Run(step, health_, has_health_reports, staying,
                   !options_.self_managed && std::ranges::any_of(status.lost_acknowledged, has_moved));
@@ -332,9 +338,11 @@ void Supervisor::Announce(const Step& step) {
   }
 }
 
-// By these calls an empty member learns of the cluster, and this one learns of its own removal, even if all
-// that it knew have been replaced. If no founder is a member any longer, only they keep those from founding
-// again.
+// Calls the members that have no stream. An empty process at such a URL learns of the cluster from the call,
+// and this member learns from the response if it was removed. The founders' URLs are called too while this
+// member has no leader, since all peers that it knows may have been replaced. They are also called if no
+// founder is a member any longer, because only these calls keep empty founders from founding a second
+// cluster.
 void Supervisor::ProbeAbsentMembers(const Step& step) {
   const Facts& facts = step.facts;
   const Time since = facts.now - Timing::kProbe;
@@ -366,7 +374,8 @@ void Supervisor::MakeCalls(const Step& step) {
       if (options_.self_managed && duties_.controller().ShouldRejoin(step.facts.cluster(), member.id))
         call.request.mutable_probe()->set_probe_leader(true);
     }
-    // Whoever runs at an address that is only in the flags has no history to compare with this member's.
+    // A URL that is only in the flags belongs to no member, so the process there gets no survey and no health
+    // report.
     if (call.request.receivers().empty()) {
       call.request.clear_survey();
       call.request.clear_health();

@@ -25,11 +25,14 @@ absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::Function
   LogInfo("comparing etcd's members");
   CAIRN_ASSIGN_OR_RETURN(const compare::Comparison result, compare::CompareMembers(cluster, progress));
   const absl::Status followable = compare::CheckFollowable(cluster, result, trusted);
-  // Leases are copied again and again, so a load commits to no member's.
+  // A load may go ahead if the members differ only in their leases. The takeover keeps copying the leases
+  // until the cut-over, so the load does not decide whose survive. The check before the cut-over fails if
+  // they still differ.
   const bool can_wait =
       step == CheckBefore::kLoad && trusted.empty() && result.differences == result.lease_differences;
   if (!can_wait) CAIRN_RETURN_IF_ERROR(followable);
-  // The snapshot will come from this member.
+  // The header names the member that will send the snapshot. Before a cut-over, that member and a majority of
+  // etcd must have been compared, unless --trust-etcd-member is set.
   CAIRN_ASSIGN_OR_RETURN(const pb::ResponseHeader header, source.Header());
   const auto serving = std::ranges::find(cluster.members, header.member_id(), &compare::EtcdMemberInfo::id);
   if (serving != cluster.members.end() && serving->found()) CAIRN_RETURN_IF_ERROR(serving->failure);
@@ -56,6 +59,8 @@ absl::Status CheckSourceMembers(Source& source, CheckBefore step, absl::Function
   return absl::OkStatus();
 }
 
+// A rejection is returned again without a new comparison, so that comparing keeps etcd busy for at most a
+// fifth of the time. After a comparison that took 10 s, the next one waits for 40 s.
 absl::Status RetriedMemberCheck::Run(Source& source, absl::FunctionRef<absl::Status()> check) {
   const auto began = std::chrono::steady_clock::now();
   if (began < next_) return last_;
