@@ -148,6 +148,15 @@ class NoFoundingTest(unittest.TestCase):
                     volume.rename(node.data)
                 self.assert_restart_has_the_data(cluster.nodes)
 
+    def test_doctor_advises_no_restart_of_a_member_that_waits(self):
+        with plain(3) as cluster:
+            first, _, node = fill(cluster)
+            move_aside(node)
+            self.assert_waiting([node])
+            report = run_program(CAIRNCTL, "--endpoints", first.client, "doctor", code=7).stdout
+            self.assertIn("its log says what it waits for", report)
+            self.assertNotIn("Restart", report)
+
     def test_a_self_managed_member_of_a_running_cluster_replaces_itself(self):
         with managed() as cluster:
             fill(cluster)

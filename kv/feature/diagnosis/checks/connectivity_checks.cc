@@ -69,8 +69,13 @@ void CheckReachable(const Reports& all, const MemberReport& member, const Comman
     const bool stopped = !started || member.error().contains("Connection refused");
     finding.cause = name + (started ? " does not respond" : " was added but has not started");
     finding.summary = started ? "Members do not respond" : "Members were added but have not started";
+    // A process without a Node rejects calls. If it waits for lost data, a restart could found an empty
+    // cluster.
+    const std::string_view if_it_runs = FailsCallsAtOnce(all, member)
+                                            ? "If it runs, its log says what it waits for."
+                                            : "Restart a process that hangs.";
     finding.advice = stopped ? "Start the member. If it exits, its log says why."
-                             : "Check the network and the process on its host. Restart a process that hangs.";
+                             : fmt::format("Check the network and the process on its host. {}", if_it_runs);
     if (started && HasQuorumWithout(all, member)) {
       const std::string replace = commands.ReplaceStopped(member);
       finding.member_advice =

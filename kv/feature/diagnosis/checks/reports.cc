@@ -84,6 +84,10 @@ bool IsListening(const Reports& all, const MemberReport& member) {
   return (member.has_presented_certificate() && !waits) || IsRunning(all, member);
 }
 
+bool FailsCallsAtOnce(const Reports& all, const MemberReport& member) {
+  return AnyLinkTo(all, member, [](const auto& link) { return !link.error().empty() && !link.timed_out(); });
+}
+
 bool HasExpiredCertificate(const MemberReport& member) {
   const auto expired = [](const auto& certificate) { return certificate.seconds_left() <= 0; };
   if (!member.has_details())

@@ -38,6 +38,8 @@ PrefixUsage UsageOf(const cairn::v1::QuotaUsage& quota);
 bool IsRunning(const Reports& all, const MemberReport& member);
 // Whether the member runs, or at least presented a certificate.
 bool IsListening(const Reports& all, const MemberReport& member);
+// Whether a call to the member failed before its deadline, which a process that hangs does not cause.
+bool FailsCallsAtOnce(const Reports& all, const MemberReport& member);
 bool HasExpiredCertificate(const MemberReport& member);
 // Whether a peer knows the member under a different incarnation.
 bool HasNewDataDirectory(const Reports& all, const MemberReport& member);
