@@ -92,7 +92,8 @@ absl::StatusOr<std::unique_ptr<Ports::PeerService>> OpenWaitingPorts(const Setti
                                                                      raft::ClusterId cluster,
                                                                      std::atomic<bool>& called) {
   ports.Announce(*assembly::AbsenceIn(assembly::AwaitingData()));
-  CAIRN_RETURN_IF_ERROR(ports.Open());
+  CAIRN_RETURN_IF_ERROR(ports.OpenTls());
+  ports.OpenOrWarn();  // A client socket may have been in the lost directory.
   if (!settings.self_managed) return nullptr;
   const auto serve = [&called, cluster](const v1::MemberProbe& caller) -> absl::StatusOr<v1::MemberProbe> {
     if (caller.state() == v1::MemberProbe::RUNNING && caller.cluster() == cluster.value()) called = true;

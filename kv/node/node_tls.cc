@@ -105,6 +105,16 @@ absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::
   return tls::WriteKeyPair(stem, issued);
 }
 
+absl::Status RenewSelfSignedFiles(const Settings& settings) {
+  const auto renew = [&](const std::optional<tls::Policy>& policy,
+                         const std::vector<std::string>& advertised) {
+    return policy && policy->self_signed ? EnsureSelfSigned(*policy, advertised, settings.self_signed_days)
+                                         : absl::OkStatus();
+  };
+  CAIRN_RETURN_IF_ERROR(renew(settings.client_tls, settings.advertise_client_urls));
+  return renew(settings.peer_tls, settings.advertise_peer_urls);
+}
+
 void WarnOfSetup(const tls::CredentialsSource& source) {
   const std::shared_ptr<const tls::Credentials> current = source.current();
   const tls::Policy& policy = current->policy();
@@ -177,16 +187,6 @@ bool ClientsMayPassAsPeers(const Settings& settings) {
   return !credentials.ok() || !(*credentials)->has_member_name();
 }
 
-absl::Status RenewSelfSignedFiles(const Settings& settings) {
-  const auto renew = [&](const std::optional<tls::Policy>& policy,
-                         const std::vector<std::string>& advertised) {
-    return policy && policy->self_signed ? EnsureSelfSigned(*policy, advertised, settings.self_signed_days)
-                                         : absl::OkStatus();
-  };
-  CAIRN_RETURN_IF_ERROR(renew(settings.client_tls, settings.advertise_client_urls));
-  return renew(settings.peer_tls, settings.advertise_peer_urls);
-}
-
 absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
   CAIRN_RETURN_IF_ERROR(RenewSelfSignedFiles(settings));
   NodeTls node;
@@ -213,6 +213,16 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
   }
   CAIRN_ASSIGN_OR_RETURN(node.outbound_, PeerCredentials::Make(std::move(dialling)));
   return node;
+}
+
+absl::Status NodeTls::RenewSelfSigned(const Settings& settings) {
+  CAIRN_RETURN_IF_ERROR(RenewSelfSignedFiles(settings));
+  for (tls::CredentialsSource* const source : {client_.get(), peer_.get()}) {
+    if (source == nullptr || !source->current()->policy().self_signed) continue;
+    // A source loads files only once it has read them twice. These are complete already.
+    if (!Reload(source)) Reload(source);
+  }
+  return absl::OkStatus();
 }
 
 absl::Status NodeTls::OpenOther(const std::string& name, const tls::Policy& policy) {

@@ -49,6 +49,9 @@ class NodeTls {
   // Reads the files, after making the self-signed ones that are missing or about to expire.
   static absl::StatusOr<NodeTls> Open(const Settings& settings);
 
+  // Makes those again, and presents them at once. REQUIRES: no Node runs.
+  absl::Status RenewSelfSigned(const Settings& settings);
+
   // Null where the port has no TLS flags.
   [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& client() const { return client_; }
   [[nodiscard]] const std::shared_ptr<tls::CredentialsSource>& peer() const { return peer_; }
@@ -70,9 +73,6 @@ class NodeTls {
   std::chrono::steady_clock::time_point reload_at_;
   std::chrono::steady_clock::time_point warn_at_;
 };
-
-// Writes the self-signed certificates that are missing or about to expire.
-absl::Status RenewSelfSignedFiles(const Settings& settings);
 
 // Whether both ports trust one CA, and no name tells the members' certificates from the clients'.
 bool ClientsMayPassAsPeers(const Settings& settings);

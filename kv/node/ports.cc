@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
+#include <filesystem>
 
 #include "kv/model/text.h"
 #include "kv/node/node_options.h"
@@ -40,6 +42,14 @@ bool PassesProbe(Absence::Passes passes, const api::HttpRequest& request) {
          (from_kubelet || request.QueryValues("serializable") == std::vector<std::string>{"true"});
 }
 
+// Nobody can connect to a unix socket whose file was deleted.
+bool HasLostAFile(const api::ListeningSockets& sockets) {
+  return std::ranges::any_of(sockets, [](const auto& socket) {
+    std::error_code error;
+    return !socket->path.empty() && !std::filesystem::is_socket(socket->path, error);
+  });
+}
+
 void WarnOfSilentPort(const absl::Status& status) {
   if (!status.ok())
     LogWarning("cannot serve probes while the member is offline",
@@ -49,7 +59,7 @@ void WarnOfSilentPort(const absl::Status& status) {
 }  // namespace
 
 absl::Status Ports::OpenTls() {
-  if (has_tls_) return RenewSelfSignedFiles(settings_);
+  if (has_tls_) return tls_.RenewSelfSigned(settings_);
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   has_tls_ = true;
   listeners_ = ListenersOf(settings_, tls_);
@@ -60,6 +70,7 @@ void Ports::ReloadTls() { static_cast<void>(tls_.Step(std::chrono::steady_clock:
 
 absl::Status Ports::Bind() {
   CAIRN_RETURN_IF_ERROR(OpenTls());
+  if (HasLostAFile(client_sockets_) || HasLostAFile(peer_sockets_)) Close();
   const char* const flags =
       listeners_.probes.empty() ? "listen-client-urls" : "listen-client-urls or --listen-metrics-urls";
   api::ListeningSockets of_clients;

@@ -33,7 +33,7 @@ struct Absence {
 
   std::string_view problem;  // For the other HTTP requests, which get 503.
   Passes passes = Passes::kLivez;
-  std::string_view to_peers;  // With Unavailable, which peers treat like a refused connection.
+  std::string_view to_peers;  // With Unavailable, so that followers replace a leader at once.
 };
 
 // The TLS files and the listening sockets of a process. Each is opened when it is first needed, and then
@@ -66,7 +66,7 @@ class Ports {
   [[nodiscard]] NodeTls& tls() { return tls_; }
   void ReloadTls();  // For a phase that waits; a Node does that itself.
 
-  // Sets the responses. If the sockets are open, also takes them back from a Node that is about to stop.
+  // Sets the responses. If the sockets are open, starts responding, even beside a Node that is about to stop.
   void Announce(const Absence& absence);
   // These two add to the responses until the next Announce(). `add` runs on another thread.
   void SetDetail(std::string detail);
@@ -76,7 +76,8 @@ class Ports {
   absl::Status Open();
   void OpenOrWarn();  // For a phase that can do without them.
 
-  // `serve` is as for OfflinePeerServer::Start(). Other calls get `others`. REQUIRES: Open() has succeeded.
+  // `serve` is as for OfflinePeerServer::Start(). Other calls get `others`. REQUIRES: OpenTls() has
+  // succeeded.
   template <class Request, class Serve>
   absl::StatusOr<std::unique_ptr<PeerService>> ServePeers(const char* path, Serve serve,
                                                           absl::Status others) {

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <string>
 
 #include "etcd/rpc.pb.h"
@@ -10,6 +11,7 @@
 #include "kv/membership/peer_caller.h"
 #include "tests/kv/api/raw_client.h"
 #include "tests/kv/assembly/member_settings.h"
+#include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::assembly {
 namespace {
@@ -102,6 +104,36 @@ TEST_F(PortsInPhases, StayBoundUntilNeitherTheProcessNorAServerHasThem) {
   EXPECT_TRUE(is_taken());
   server.reset();
   EXPECT_TRUE(listeners_.clients.at(0).bound.expired());
+}
+
+TEST(Ports, BindAUnixSocketAgainWhoseFileWasDeleted) {
+  const test::TempDirectory directory;
+  const std::string path = directory.path() + "/socket";
+  Settings settings = SettingsIn(directory.path() + "/member");
+  settings.listen_client_urls = {ParseUrl("unix://" + path).value()};
+  node::Ports ports(settings);
+  ASSERT_TRUE(ports.Open().ok());
+  ASSERT_TRUE(std::filesystem::remove(path));
+  ASSERT_TRUE(ports.HandOver().ok());
+  EXPECT_TRUE(std::filesystem::is_socket(path));
+}
+
+// A restore removes them.
+TEST(Ports, PresentNewSelfSignedCertificatesAtOnce) {
+  const test::TempDirectory directory;
+  Settings settings = SettingsIn(directory.path() + "/member");
+  tls::Policy& policy = settings.client_tls.emplace();
+  policy.self_signed = true;
+  policy.certificate_file = settings.data_directory + "/fixtures/client.crt";
+  policy.key_file = settings.data_directory + "/fixtures/client.key";
+  node::Ports ports(settings);
+  ASSERT_EQ(ports.OpenTls(), absl::OkStatus());
+  const auto first = ports.tls().client()->current();
+  ASSERT_TRUE(ports.OpenTls().ok());
+  EXPECT_EQ(ports.tls().client()->current(), first);
+  std::filesystem::remove_all(settings.data_directory);
+  ASSERT_TRUE(ports.OpenTls().ok());
+  EXPECT_NE(ports.tls().client()->current(), first);
 }
 
 }  // namespace
