@@ -43,7 +43,7 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
     // Even a sole endpoint gets a new stream: etcd's gRPC proxy drops a response that is faster than its own
     // count of the requests.
     context.set_deadline(std::min(context.deadline(), std::chrono::system_clock::now() + patience));
-    patience = Bounded(2 * patience);
+
     // A member without a leader then fails at once, which triggers failover.
     RequireLeader(context);
     const auto stream = stub.LeaseKeepAlive(&context);
@@ -52,6 +52,7 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
     const bool responded = stream->Read(&response);
     if (responded) context.TryCancel();
     grpc::Status end = stream->Finish();
+    if (end.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) patience = Bounded(2 * patience);
     if (responded && response.id() != id)
       return {grpc::StatusCode::UNAVAILABLE, "the response is not for this lease"};
     if (responded) return response.ttl() > 0 ? grpc::Status::OK : LeaseNotFound();
