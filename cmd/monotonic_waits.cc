@@ -16,8 +16,6 @@
 #include <chrono>
 #include <cstdint>
 
-#include "kv/model/monotonic_time.h"
-
 namespace {
 
 using absl::base_internal::ThreadIdentity;
@@ -31,13 +29,14 @@ Count& CountOf(ThreadIdentity* identity) { return *reinterpret_cast<Count*>(iden
 timespec MonotonicDeadline(KernelTimeout timeout) {
   // A wait that is woken in vain continues with the same deadline, and the clock may have been set meanwhile.
   thread_local absl::Time last_wall = absl::InfinitePast();
-  thread_local absl::Time last_monotonic;
+  thread_local absl::Duration last_monotonic;
   const absl::Time wall = absl::TimeFromTimespec(timeout.MakeAbsTimespec());
   if (wall != last_wall) {
     last_wall = wall;
     // absl::Now() extrapolates, and misses a step for up to two seconds.
     const absl::Duration left = wall - absl::FromChrono(std::chrono::system_clock::now());
-    last_monotonic = cairn::kv::MonotonicNow() + std::max(left, absl::ZeroDuration());
+    last_monotonic = absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch()) +
+                     std::max(left, absl::ZeroDuration());
   }
   return absl::ToTimespec(last_monotonic);
 }

@@ -28,8 +28,7 @@ namespace cairn::kv {
 
 // Executes membership changes on the leader, one at a time. Other members forward them to the leader.
 //
-// Thread-safe. Calls block on elections and commits, at most until their deadline, which is in
-// MonotonicNow()'s time: use a worker thread.
+// Thread-safe. Calls block on elections and commits, at most until their deadline: use a worker thread.
 class MemberChanges {
  public:
   struct Options {

@@ -19,7 +19,8 @@ namespace cairn {
 // Background work that blocks for a while and then pauses, on the process's pool "cairn-jobs". No job waits
 // for another: the pool starts a thread whenever all of its threads are busy. They end with the last Job.
 //
-// As with a Thread, destroying or assigning to a Job calls Stop(). Only Wake() is thread-safe.
+// As with a Thread, destroying or assigning to a Job calls Stop(). Only Wake() is thread-safe, and not beside
+// those.
 class Job {
  public:
   using Clock = std::chrono::steady_clock;
@@ -27,9 +28,8 @@ class Job {
   using Body = std::move_only_function<Pause(const std::stop_token&)>;
 
   Job() = default;
-  explicit Job(Body body) : pool_(Pool::Get()), entry_(new Entry{std::move(body)}) {
-    pool_->Add(*entry_);
-  }  // Runs at once.
+  // The first run is due at once.
+  explicit Job(Body body) : pool_(Pool::Get()), entry_(new Entry{std::move(body)}) { pool_->Add(*entry_); }
   Job(Job&&) = default;
   Job& operator=(Job&& other) noexcept {
     Stop();

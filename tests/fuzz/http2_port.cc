@@ -45,11 +45,11 @@ bool RunHttp2Port(std::string_view bytes) {
 std::vector<std::string> Http2PortSeeds() {
   using api::GrpcMessage;
   using api::Http2Frame;
-  const auto request = [](int id, const api::HeaderFields& head, const std::string& body,
+  const auto request = [](int id, const api::HeaderList& head, const std::string& body,
                           int flags = NGHTTP2_FLAG_END_STREAM) {
     return api::HeaderFrames(id, head) + Http2Frame(NGHTTP2_DATA, flags, id, body);
   };
-  const api::HeaderFields echo = api::GrpcHead(api::kEchoPath);
+  const api::HeaderList echo = api::GrpcHead(api::kEchoPath);
   const std::string large = '\0' + api::BigEndian32(9000);
   return {
       "0a" + request(1, echo, GrpcMessage("one") + GrpcMessage("")) +

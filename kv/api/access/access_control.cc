@@ -13,9 +13,8 @@ bool IsLeaseRenewal(const Method& method) { return method.path == "/etcdserverpb
 
 // Decides whether the caller may use a method under the given auth state. Access is denied by default: a
 // method that depends on keys but has no requirement is denied to all but root, so that an omission cannot
-// expose data. A read bypasses the log and
-// depends on this check alone. A write is checked again when it is applied, because permissions may change
-// before then.
+// expose data. A read bypasses the log and depends on this check alone. A write is checked again when it is
+// applied, because permissions may change before then.
 absl::Status CheckAgainstState(const auth::State& state, const CallerIdentity& caller, AccessLevel level,
                                const Requirement& requirement) {
   if (!state.enabled || level == AccessLevel::kNothing || caller.exempt) return absl::OkStatus();

@@ -11,7 +11,7 @@ struct StatusPageFiles {
   std::string_view css;
   std::string_view js;
 };
-extern const StatusPageFiles kStatusPage;  // Generated from ui/.
+extern const StatusPageFiles kStatusPage;  // Generated from page/.
 
 // For Backend::pages: serves the static files below /ui, to anybody, and sends a browser there from "/". The
 // page fetches its data through the gateway.

@@ -70,7 +70,7 @@ class Acceptor {
   // Gives up only the listeners, so that the clients that have connected are still delivered.
   void StopListening();
   [[nodiscard]] bool HasUndeliveredConnections() const;
-  // Closes the sockets and joins the thread; no receiver is called afterwards. May be called again.
+  // Gives up the sockets and joins the thread; no receiver is called afterwards. May be called again.
   void Stop();
 
   // 0 for a unix socket.

@@ -3,12 +3,18 @@
 #include <absl/status/statusor.h>
 
 #include <generator>
+#include <memory>
 
 namespace cairn::kv::etcd::compare {
 
-// The items of one side of a comparison, ascending by name. An error is the last element.
+// Values, of which an error is the last. The allocator is named because GCC mistakes the type-erased default
+// for a mismatch of new and delete.
+template <class T>
+using Results = std::generator<absl::StatusOr<T>, void, std::allocator<void>>;
+
+// The items of one side of a comparison, ascending by name.
 template <class Item>
-using SortedItems = std::generator<absl::StatusOr<const Item*>>;
+using SortedItems = Results<const Item*>;
 
 // The items of both sides with one name. One of them may be missing. Valid until the next pair.
 template <class Item>
@@ -17,10 +23,9 @@ struct ItemPair {
   const Item* right;
 };
 
-// Walks through both sides in step, and reads no further than its caller. An error is the last element.
+// Walks through both sides in step, and reads no further than its caller.
 template <class Item, class NameOf>
-std::generator<absl::StatusOr<ItemPair<Item>>> JoinByName(SortedItems<Item> left, SortedItems<Item> right,
-                                                          NameOf name_of) {
+Results<ItemPair<Item>> JoinByName(SortedItems<Item> left, SortedItems<Item> right, NameOf name_of) {
   for (auto next_left = left.begin(), next_right = right.begin();;) {
     const absl::StatusOr<const Item*> a = next_left == left.end() ? nullptr : *next_left;
     const absl::StatusOr<const Item*> b = next_right == right.end() ? nullptr : *next_right;

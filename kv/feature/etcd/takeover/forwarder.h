@@ -18,7 +18,7 @@ namespace cairn::kv::etcd::takeover {
 using Forwarded = absl::StatusOr<std::unique_ptr<KvResult>>;
 
 // What all requests to etcd on behalf of clients share: threads, the hold during a cut-over, the check of the
-// sender's rights, and errors. Deadlines are in MonotonicNow()'s time. Thread-safe.
+// sender's rights, and errors.  Thread-safe.
 class Forwarder {
  public:
   // Separate threads, so that held writes and slow logins delay nothing else.

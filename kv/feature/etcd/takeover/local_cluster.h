@@ -35,7 +35,7 @@ class LocalGroup final : public RevisionFeed {
   absl::Status Enter(FollowPhase phase, FollowState state);
   absl::Status Compact(Revision revision);
   absl::Status Barrier();
-  absl::Status AwaitRevision(Revision revision, MonotonicTime deadline);  // In MonotonicNow()'s time.
+  absl::Status AwaitRevision(Revision revision, MonotonicTime deadline);
   absl::Status Await(const raft::AwaitedStatus& result);
 
   // Fails with errors::FollowConflict() unless this member leads, and the state has that version.

@@ -34,7 +34,7 @@ class RenewalCheck {
   struct Renewal {
     LeaseId lease;
     std::int64_t ttl_seconds = 0;
-    MonotonicTime time;  // In MonotonicNow()'s time, and up to a second early.
+    MonotonicTime time;  // Up to a second early.
   };
 
   absl::StatusOr<std::vector<Renewal>> FindDirectRenewals(const std::vector<LeaseId>& leases,

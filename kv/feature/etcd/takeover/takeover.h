@@ -32,7 +32,7 @@ class Takeover {
   virtual ForwardedCalls& calls() = 0;
 
   virtual void Start() = 0;
-  // Fails all requests and joins the threads. Call it before the group stops.
+  // Fails all requests and waits for the jobs. Call it before the group stops.
   virtual void Stop() = 0;
 
   // Fails if the cluster has data of its own.

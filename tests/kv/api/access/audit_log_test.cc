@@ -8,7 +8,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "kv/api/access/access_table.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::api {

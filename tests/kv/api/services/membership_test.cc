@@ -112,11 +112,12 @@ TEST_F(Membership, ALeaderTransfersLeadershipBeforeItsRemoval) {
   AddVoter();
   v1::MemberChange change;
   change.mutable_remove()->set_id(kMemberId);
-  EXPECT_EQ(member_changes_.Execute(change, absl::Now() + absl::Seconds(20)).status(), errors::NotLeader());
+  EXPECT_EQ(member_changes_.Execute(change, MonotonicNow() + absl::Seconds(20)).status(),
+            errors::NotLeader());
   EXPECT_EQ(group_.transfers().size(), 1U);
   EXPECT_TRUE(changes_.empty());
   group_.SetTransferResult(absl::FailedPreconditionError("no follower is there to take over"));
-  EXPECT_TRUE(member_changes_.Execute(change, absl::Now() + absl::Seconds(20)).ok());
+  EXPECT_TRUE(member_changes_.Execute(change, MonotonicNow() + absl::Seconds(20)).ok());
   EXPECT_EQ(changes_.size(), 1U);
 }
 
@@ -148,7 +149,7 @@ class Joining : public Membership {
     v1::MemberChange change;
     change.mutable_add()->add_peerurls("http://127.0.0.1:32380");
     change.mutable_add()->set_islearner(true);
-    EXPECT_TRUE(member_changes_.Execute(change, absl::Now() + absl::Seconds(20)).ok());
+    EXPECT_TRUE(member_changes_.Execute(change, MonotonicNow() + absl::Seconds(20)).ok());
   }
 };
 
@@ -274,12 +275,12 @@ TEST_F(PeerMembership, AFollowerHasTheLeaderMakeTheChange) {
   v1::MemberChange change;
   change.mutable_add()->add_peerurls("http://127.0.0.1:32380");
   change.mutable_add()->set_islearner(true);
-  const auto changed = changes.Request(change, absl::Now() + absl::Seconds(20));
+  const auto changed = changes.Request(change, MonotonicNow() + absl::Seconds(20));
   ASSERT_TRUE(changed.ok()) << changed.status();
   EXPECT_NE(changed->added(), 0U);
   EXPECT_EQ(changes_.size(), 1U);
   change.mutable_add()->set_peerurls(0, "http://127.0.0.1:22380");
-  EXPECT_EQ(changes.Request(change, absl::Now() + absl::Seconds(20)).status().message(),
+  EXPECT_EQ(changes.Request(change, MonotonicNow() + absl::Seconds(20)).status().message(),
             "etcdserver: Peer URLs already exists");
 }
 

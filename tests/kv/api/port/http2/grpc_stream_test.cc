@@ -9,11 +9,11 @@ namespace {
 
 class GrpcStreamTest : public ::testing::Test {
  protected:
-  std::string Call(std::string_view body, const HeaderFields& metadata = {}, const char* path = kEchoPath) {
+  std::string Call(std::string_view body, const HeaderList& metadata = {}, const char* path = kEchoPath) {
     id_ = client_.Request(GrpcHead(path, metadata), body);
     return Outcome();
   }
-  FakeCall& Open(const char* path, const HeaderFields& metadata = {}) {
+  FakeCall& Open(const char* path, const HeaderList& metadata = {}) {
     id_ = client_.Open(GrpcHead(path, metadata));
     harness_.Run();
     return harness_.calls.at(harness_.calls.size() - 1);
@@ -25,7 +25,7 @@ class GrpcStreamTest : public ::testing::Test {
     EXPECT_EQ(harness_.port.memory_used, 0U);
   }
 
-  const HeaderFields gzip_ = {{"grpc-encoding", "gzip"}};
+  const HeaderList gzip_ = {{"grpc-encoding", "gzip"}};
   PortHarness harness_{{.max_message_bytes = 300'000}};
   Http2Client& client_ = harness_.Connect();
   int id_ = 0;
@@ -143,12 +143,12 @@ TEST_F(GrpcStreamTest, TheFirstValueOfAFieldCounts) {
 }
 
 TEST_F(GrpcStreamTest, AMalformedHeadBeginsNoCall) {
-  for (const HeaderFields& fields : std::vector<HeaderFields>{{{":path", kManualPath}},
-                                                              {{":status", "200"}},
-                                                              {{"a", "b"}, {":authority", "late"}},
-                                                              {{"Token", "t"}},
-                                                              {{"token", "a\r\nb"}},
-                                                              {{"connection", "close"}}})
+  for (const HeaderList& fields : std::vector<HeaderList>{{{":path", kManualPath}},
+                                                          {{":status", "200"}},
+                                                          {{"a", "b"}, {":authority", "late"}},
+                                                          {{"Token", "t"}},
+                                                          {{"token", "a\r\nb"}},
+                                                          {{"connection", "close"}}})
     EXPECT_EQ(Call("", fields), "reset 1") << fields.back().first;
   EXPECT_TRUE(harness_.calls.empty());
   EXPECT_EQ(Call("", {{"te", "trailers, gzip"}, {"token", " spaces "}}), "0") << "etcd accepts these";
@@ -201,8 +201,8 @@ TEST_F(GrpcStreamTest, DecompressedSizeIsLimited) {
 
 TEST_F(GrpcStreamTest, LargeHeadFailsOnlyItsCall) {
   EXPECT_EQ(Call("", {{"token", std::string(65'000, 't')}}), "0");
-  EXPECT_TRUE(Call("", HeaderFields(2, {"token", std::string(33'000, 't')}))
-                  .starts_with("8: grpc: received metadata"));
+  EXPECT_TRUE(
+      Call("", HeaderList(2, {"token", std::string(33'000, 't')})).starts_with("8: grpc: received metadata"));
   EXPECT_EQ(harness_.calls.size(), 1U);
 }
 

@@ -33,7 +33,7 @@ std::string Http2Frame(int type, int flags, int stream, std::string_view payload
       .append(payload);
 }
 
-std::string HeaderFrames(int stream, const HeaderFields& fields) {
+std::string HeaderFrames(int stream, const HeaderList& fields) {
   constexpr std::size_t kFrameBytes = 16 << 10;
   std::string block;
   for (const auto& [name, value] : fields)
@@ -47,8 +47,8 @@ std::string HeaderFrames(int stream, const HeaderFields& fields) {
   return bytes;
 }
 
-HeaderFields GrpcHead(const std::string& path, const HeaderFields& metadata) {
-  HeaderFields head = {{":method", "POST"}, {":scheme", "http"}, {":path", path}};
+HeaderList GrpcHead(const std::string& path, const HeaderList& metadata) {
+  HeaderList head = {{":method", "POST"}, {":scheme", "http"}, {":path", path}};
   head.insert(head.end(), metadata.begin(), metadata.end());
   head.emplace_back("content-type", "application/grpc");
   return head;
@@ -71,13 +71,13 @@ Http2Client::Http2Client(const Options& with_options) : options(with_options) {
   SendRaw(Http2Frame(NGHTTP2_WINDOW_UPDATE, 0, 0, BigEndian32(1 << 30)));
 }
 
-int Http2Client::Open(const HeaderFields& head) {
+int Http2Client::Open(const HeaderList& head) {
   streams.try_emplace(next_id_);
   SendRaw(HeaderFrames(next_id_, head));
   return std::exchange(next_id_, next_id_ + 2);
 }
 
-int Http2Client::Request(const HeaderFields& head, std::string_view body) {
+int Http2Client::Request(const HeaderList& head, std::string_view body) {
   const int id = Open(head);
   Send(id, body);
   End(id);

@@ -12,12 +12,12 @@
 
 namespace cairn::kv::api {
 
-using HeaderFields = std::vector<std::pair<std::string, std::string>>;
+using HeaderList = std::vector<std::pair<std::string, std::string>>;
 
 std::string BigEndian32(std::size_t value);
 std::string Http2Frame(int type, int flags, int stream, std::string_view payload = "");
-std::string HeaderFrames(int stream, const HeaderFields& fields);
-HeaderFields GrpcHead(const std::string& path, const HeaderFields& metadata = {});
+std::string HeaderFrames(int stream, const HeaderList& fields);
+HeaderList GrpcHead(const std::string& path, const HeaderList& metadata = {});
 std::string GrpcMessage(std::string_view bytes, char flags = 0);
 
 // An HTTP/2 client that obeys flow control, and otherwise sends whatever its test asks for.
@@ -51,8 +51,8 @@ class Http2Client {
   explicit Http2Client(const Options& with_options);
 
   // These only queue.
-  int Open(const HeaderFields& head);
-  int Request(const HeaderFields& head, std::string_view body);
+  int Open(const HeaderList& head);
+  int Request(const HeaderList& head, std::string_view body);
   void Send(int id, std::string_view bytes) { streams[id].unsent += bytes; }
   void End(int id) { streams[id].end_is_due = true; }
   void Cancel(int id);

@@ -56,7 +56,7 @@ TEST(Http2Connection, HugeHeadEndsTheConnection) {
   for (const std::size_t fields : {1, 100}) {
     PortHarness harness;
     Http2Client& client = harness.Connect();
-    client.Open(GrpcHead(kEchoPath, HeaderFields(fields, {"token", std::string(1'000'000 / fields, 't')})));
+    client.Open(GrpcHead(kEchoPath, HeaderList(fields, {"token", std::string(1'000'000 / fields, 't')})));
     harness.Run();
     EXPECT_TRUE(client.socket.ended);
     EXPECT_TRUE(harness.calls.empty());

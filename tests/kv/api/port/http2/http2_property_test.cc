@@ -74,7 +74,7 @@ class RandomTraffic {
   }
 
   void Begin(Http2Client& client) {
-    const HeaderFields metadata = {{"grpc-encoding", "gzip"}, {"token", std::to_string(sent_.size())}};
+    const HeaderList metadata = {{"grpc-encoding", "gzip"}, {"token", std::to_string(sent_.size())}};
     Sent sent{.client = &client,
               .id = client.Open(GrpcHead(rng_.Chance(1, 2) ? kEchoPath : kManualPath, metadata))};
     for (std::uint64_t left = rng_.Below(5); left > 0; --left) {

@@ -7,13 +7,13 @@ namespace {
 
 class HttpStreamTest : public ::testing::Test {
  protected:
-  static HeaderFields Post(const char* path, const HeaderFields& more = {}) {
-    HeaderFields head = {
+  static HeaderList Post(const char* path, const HeaderList& more = {}) {
+    HeaderList head = {
         {":method", "POST"}, {":scheme", "http"}, {":path", path}, {":authority", "localhost"}};
     head.insert(head.end(), more.begin(), more.end());
     return head;
   }
-  std::string Fetch(const HeaderFields& head, std::string_view body = "") {
+  std::string Fetch(const HeaderList& head, std::string_view body = "") {
     return harness_.Await(client_, client_.Request(head, body));
   }
   Http2Client::Stream& response() { return client_.streams.rbegin()->second; }
@@ -49,7 +49,7 @@ TEST_F(HttpStreamTest, AnIdleConnectionIsClosedUnlessItHasCarriedGrpc) {
 
 TEST_F(HttpStreamTest, ReadsBodiesWithAndWithoutALength) {
   for (const std::size_t size : {std::size_t{0}, std::size_t{4096}, FakeHttp::kMaxBodyBytes}) {
-    for (const HeaderFields& head : {Post("/"), Post("/", {{"content-length", std::to_string(size)}})}) {
+    for (const HeaderList& head : {Post("/"), Post("/", {{"content-length", std::to_string(size)}})}) {
       EXPECT_EQ(Fetch(head, RandomPayload(size)), "HTTP 200");
       EXPECT_TRUE(response().body == "/" + RandomPayload(size));
     }
@@ -83,7 +83,7 @@ TEST_F(HttpStreamTest, BodyEndedByResetDisconnectOrTimeoutIsNeverServed) {
 
 TEST_F(HttpStreamTest, RejectsBadHeads) {
   for (const int missing : {0, 1, 2}) {
-    HeaderFields head = Post("/");
+    HeaderList head = Post("/");
     head.erase(head.begin() + missing);
     EXPECT_EQ(Fetch(head), "reset 1") << missing;
   }
