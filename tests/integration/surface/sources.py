@@ -31,8 +31,8 @@ def variable_facts(root: pathlib.Path) -> set[str]:
 
 
 def gateway_paths(root: pathlib.Path) -> list[str]:
-    rows = re.findall(r'^    \{"([a-z/-]+)", (?:services::\w+|"etcdserverpb\.\w+"), "\w+"\},$', text_below(root, "kv/api"),
-                      re.MULTILINE)
+    """The literals that may be routes. Only a running member tells which of them are."""
+    rows = sorted(set(re.findall(r'"(watch|[a-z]+/[a-z/-]+)"', text_below(root, "kv"))))
     return [f"/v3/{path}" for path in rows] + ["/v3alpha/kv/range", "/v3beta/kv/range"]
 
 
