@@ -28,7 +28,7 @@ constexpr char kServerNeedsTls[] = "the server requires TLS, and this connection
 constexpr char kServerLacksTls[] = "the server does not speak TLS";
 constexpr char kNeedsCertificate[] = "the server requires a client certificate";
 constexpr char kClientRejected[] = "the server rejected the client";
-constexpr char kNotServingYet[] = "the member runs, but does not serve yet";
+
 constexpr char kRevoked[] = "it has been revoked";
 constexpr char kUnknownToServer[] = "the server does not trust its CA";
 constexpr char kNothingInCommon[] = "no TLS version or cipher suite is common to client and server";
@@ -70,10 +70,10 @@ std::string ProbeForCause(const Endpoint& endpoint) {
       tls::ProbeWithTls(endpoint.target, identity.value_or(nullptr).get(), deadline);
   if (endpoint.tls == nullptr) {
     if (probe.speaks_tls) return kServerNeedsTls;
-    return tls::GoesAwayInPlaintext(endpoint.target, deadline) ? kNotServingYet : "";
+    return tls::GoesAwayInPlaintext(endpoint.target, deadline) ? std::string(kNotServingYet) : "";
   }
   if (!probe.speaks_tls) return tls::RespondsInPlaintext(endpoint.target, deadline) ? kServerLacksTls : "";
-  if (probe.going_away) return kNotServingYet;
+  if (probe.going_away) return std::string(kNotServingYet);
   if (probe.responded || !(probe.alert || probe.closed)) return "";
   if (probe.requested_certificate) {
     if (!identity) return "";  // The probe could not present the same certificate.
@@ -121,7 +121,7 @@ std::string ConnectAdvice(std::string_view message) {
   constexpr Rule kRules[] = {
       {kServerNeedsTls, "",
        "use an https:// endpoint, and give the CA with --cacert, and --cert and --key if required"},
-      {kNotServingYet, "", "see its log: it may be converting etcd's data or repairing its own"},
+      {kNotServingYet, "", "see its log or its /health, which say what it does or waits for"},
       {kServerLacksTls, "", "use an http:// endpoint, or a port that serves TLS"},
       {kNeedsCertificate, "", "give a certificate and its key with --cert and --key"},
       {kNothingInCommon, "", "check the server's --cipher-suites, its TLS versions and the type of its key"},

@@ -13,6 +13,9 @@
 
 namespace cairn::kv::client {
 
+// The one cause that is no fault of the connection.
+inline constexpr std::string_view kNotServingYet = "the member runs, but does not serve yet";
+
 class Endpoints;
 
 // Finds out why gRPC could not connect. Where a server accepted the connection and ended it, gRPC knows no

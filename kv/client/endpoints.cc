@@ -58,9 +58,11 @@ Endpoints::~Endpoints() = default;
 grpc::Status Endpoints::Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const {
   const grpc_connectivity_state state = AwaitReady(*channel(endpoint), deadline);
   if (state == GRPC_CHANNEL_READY) return grpc::Status::OK;
-  const char* const what = uses_tls(endpoint) ? "cannot connect with TLS: " : "cannot connect: ";
+
   const std::string cause =
       diagnosis_->CauseOf(endpoints_.at(endpoint), ConnectError(channel(endpoint), state));
+  const char* const what =
+      uses_tls(endpoint) && cause != kNotServingYet ? "cannot connect with TLS: " : "cannot connect: ";
   return {grpc::StatusCode::UNAVAILABLE, what + cause};
 }
 

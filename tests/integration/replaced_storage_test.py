@@ -10,6 +10,8 @@ import unittest
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
 from ctl import CAIRNCTL
+from migration import tls_flags
+from pki import TlsCluster
 from programs import run_program
 from self_managed import managed, member_id, resize, run, wait_for_reason, wait_until_ready
 
@@ -149,13 +151,17 @@ class NoFoundingTest(unittest.TestCase):
                 self.assert_restart_has_the_data(cluster.nodes)
 
     def test_doctor_advises_no_restart_of_a_member_that_waits(self):
-        with plain(3) as cluster:
-            first, _, node = fill(cluster)
-            move_aside(node)
-            self.assert_waiting([node])
-            report = run_program(CAIRNCTL, "--endpoints", first.client, "doctor", code=7).stdout
-            self.assertIn("its log says what it waits for", report)
-            self.assertNotIn("Restart", report)
+        for cluster in (plain(3), TlsCluster()):
+            with cluster:
+                first, _, node = cluster.nodes
+                flags = [f"--endpoints={first.scheme}://{first.client}", *tls_flags(cluster)]
+                run_program(CAIRNCTL, *flags, "put", "k", "v")
+                run_program(CAIRNCTL, f"--endpoints={node.scheme}://{node.client}", *tls_flags(cluster), "get", "k")
+                move_aside(node)
+                wait_for(lambda: GONE in node.log_text(), "the advice")
+                report = run_program(CAIRNCTL, *flags, "doctor", code=7).stdout
+                self.assertIn("its log says what it waits for", report)
+                self.assertNotIn("Restart", report)
 
     def test_a_self_managed_member_of_a_running_cluster_replaces_itself(self):
         with managed() as cluster:
