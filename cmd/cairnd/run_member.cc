@@ -8,6 +8,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -68,6 +69,17 @@ void ReportWaitForSpace(const std::string& call) {
       new LimitedWarning("a write waits for disk space, and continues once there is some");
   warning->Log(call);
   NotifySystemd("EXTEND_TIMEOUT_USEC=90000000");
+}
+
+bool ListensInDataDirectory(const Settings& settings) {
+  const auto is_in_it = [&](const Url& url) {
+    std::error_code error;
+    return !url.path.empty() &&
+           std::filesystem::equivalent(std::filesystem::absolute(url.path, error).parent_path(),
+                                       settings.data_directory, error);
+  };
+  return std::ranges::any_of(settings.listen_peer_urls, is_in_it) ||
+         std::ranges::any_of(settings.listen_client_urls, is_in_it);
 }
 
 // Keeps systemd's start timeout from expiring for as long as it exists.
@@ -261,6 +273,7 @@ Outcome MemberRunner::Do(const assembly::Joining& phase) {
 Outcome MemberRunner::Do(const assembly::Restoring& /*phase*/) {
   const files::ScopedNeed need(files::Need::kVital);
   const StartTimeoutExtension extension("Restoring the cluster's data");
+  if (ListensInDataDirectory(settings_)) ports_.Close();  // A restore needs an empty directory.
   return {.status = assembly::FoundFromBackup(settings_)};
 }
 

@@ -99,6 +99,15 @@ class FoundingTest(ArchiveCase):
             self.assertIn(reason, log.splitlines()[-1])
             self.assertFalse((node.data / "identity").exists())
 
+    def test_a_socket_in_the_data_directory_hinders_no_restore(self):
+        (node,) = self.unstarted(managed(1)).nodes
+        node.data.mkdir()
+        socket = node.data / "peers"
+        node.extra = [f"--restore-from={self.snapshot()}", DEADLINE, f"--listen-peer-urls=http://{node.peer},unix://{socket}"]
+        node.start()
+        wait_until_ready(node)
+        self.assertEqual((run(node, "get", "k"), socket.is_socket()), ("k\nold\n", True))
+
     def test_a_snapshot_of_etcd_is_restored_once_and_only_if_all_founders_agree(self):
         restore = f"--restore-from={self.snapshot()}"
         cluster = self.unstarted(managed(3, [self.password(), f"--join-secret-file={self.file('join', b'j' * 32)}"]))
