@@ -28,7 +28,7 @@ class Lease {
   // Lists the leases known to the responding member.
   absl::StatusOr<pb::LeaseLeasesResponse> List(const CallOptions& options = {});
   // Renews the lease once. NotFound if it does not exist. Without a response within the attempt timeout, it
-  // asks again, even a sole endpoint, and waits twice as long.
+  // asks again, even a sole endpoint.
   absl::StatusOr<pb::LeaseKeepAliveResponse> KeepAliveOnce(std::int64_t id, const CallOptions& options = {});
 
  private:

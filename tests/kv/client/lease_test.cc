@@ -1,5 +1,6 @@
 #include "kv/client/lease.h"
 
+#include <absl/synchronization/notification.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
@@ -115,8 +116,11 @@ TEST(Lease, KeepAliveOnceRenewsItAndEndsItsStream) {
   EXPECT_TRUE(cluster.renewals()[0].wanted_leader);
 }
 
-class LosesFirstResponse final : public pb::Lease::Service {
+// Only the request with this number gets a response, and only once there have been two.
+class RespondsToOneOfTwo final : public pb::Lease::Service {
  public:
+  explicit RespondsToOneOfTwo(int chosen) : chosen_(chosen) {}
+
   grpc::Status LeaseKeepAlive(
       grpc::ServerContext* /*context*/,
       grpc::ServerReaderWriter<pb::LeaseKeepAliveResponse, pb::LeaseKeepAliveRequest>* stream) override {
@@ -124,17 +128,22 @@ class LosesFirstResponse final : public pb::Lease::Service {
       pb::LeaseKeepAliveResponse response;
       response.set_id(request.id());
       response.set_ttl(30);
-      if (requests_++ > 0) stream->Write(response);
+      const int number = ++requests_;
+      if (number == 2) second_.Notify();
+      if (number == chosen_ && second_.WaitForNotificationWithTimeout(absl::Seconds(20)))
+        stream->Write(response);
     }
     return grpc::Status::OK;
   }
 
  private:
+  const int chosen_;
   std::atomic<int> requests_ = 0;
+  absl::Notification second_;
 };
 
-TEST(Lease, KeepAliveOnceAsksItsSoleEndpointAgainAfterALostResponse) {
-  LosesFirstResponse proxy;
+void ExpectRenewalBy(int request) {
+  RespondsToOneOfTwo proxy(request);
   int port = 0;
   const auto server = grpc::ServerBuilder()
                           .AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port)
@@ -148,6 +157,10 @@ TEST(Lease, KeepAliveOnceAsksItsSoleEndpointAgainAfterALostResponse) {
   ASSERT_TRUE(response.ok()) << MessageOf(response.status());
   EXPECT_EQ(response->ttl(), 30);
 }
+
+TEST(Lease, KeepAliveOnceAsksItsSoleEndpointAgainAfterALostResponse) { ExpectRenewalBy(2); }
+
+TEST(Lease, KeepAliveOnceTakesALateResponseOfItsSoleEndpoint) { ExpectRenewalBy(1); }
 
 TEST(Lease, KeepAliveOnceOfAMissingLeaseIsNotFound) {
   FakeCluster cluster(2);
