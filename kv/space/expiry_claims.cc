@@ -1,6 +1,7 @@
 #include "kv/space/expiry_claims.h"
 
 #include <cstddef>
+#include <utility>
 
 namespace cairn::kv {
 namespace {
@@ -15,23 +16,38 @@ constexpr std::size_t kMaxPricesPerStep = 8192;
 // the lease, Step() reads its price from the store, and a later call claims those bytes. With a budget of
 // 1000 bytes, a lease that costs 600 expires, and one that costs 700 waits while the first claim counts.
 //
-// Unlike a client's deletion, an expiry does not wait for SpaceAccount::Confirm(). It is appended at once,
-// and a large claim is reported afterwards.
+// Like a client's deletion, a large claim then waits for SpaceAccount::Confirm(), because a deletion through
+// another member may count on the same bytes.
 std::optional<std::shared_ptr<void>> ExpiryClaims::TryClaim(LeaseId id) {
   const std::uint64_t budget = account_.deletion_budget();
   if (budget == SpaceAccount::kUnlimited) return nullptr;
   const absl::MutexLock lock(&mu_);
-  const std::optional<Priced> price = prices_[id];
+  std::optional<Priced>& price = prices_[id];
   if (!price || price->bytes > budget) return std::nullopt;
-  auto claim = std::make_shared<SpaceAccount::Claim>();
-  if (!account_.TryClaimDeletions(price->bytes, SpaceAccount::Report::kIfNeeded, *claim)) return std::nullopt;
-  return claim;
+  std::shared_ptr<SpaceAccount::Claim> claim = std::move(price->unconfirmed);
+  if (claim == nullptr) {
+    claim = std::make_shared<SpaceAccount::Claim>();
+    if (!account_.TryClaimDeletions(price->bytes, SpaceAccount::Report::kIfNeeded, *claim))
+      return std::nullopt;
+  }
+  const SpaceAccount::Confirmation confirmation = account_.Confirm(*claim);
+  if (confirmation == SpaceAccount::Confirmation::kConfirmed) return claim;
+  if (confirmation == SpaceAccount::Confirmation::kPending) {
+    price->unconfirmed = std::move(claim);
+    price->is_awaited = true;
+  }
+  return std::nullopt;
 }
 
 std::vector<LeaseId> ExpiryClaims::Step(std::chrono::steady_clock::time_point now, Price price) {
   std::vector<LeaseId> wanted;
   {
     const absl::MutexLock lock(&mu_);
+    // A report may take longer than a price lasts. So a claim that awaits one ends only when the leader has
+    // stopped asking for it.
+    for (auto& [id, known] : prices_) {
+      if (known && std::exchange(known->is_awaited, false)) known->at = now;
+    }
     absl::erase_if(prices_,
                    [&](const auto& each) { return each.second && now - each.second->at >= kPriceLasts; });
     for (const auto& [id, known] : prices_) {

@@ -36,6 +36,8 @@ class ExpiryClaims {
   struct Priced {
     std::uint64_t bytes = 0;
     std::chrono::steady_clock::time_point at;
+    std::shared_ptr<SpaceAccount::Claim> unconfirmed = {};
+    bool is_awaited = false;  // TryClaim() has found it unconfirmed since the last Step().
   };
 
   SpaceAccount& account_;

@@ -49,5 +49,59 @@ TEST_F(ExpiryClaimsTest, AnIncompletePriceIsNotUsedWhenTheBudgetRises) {
   EXPECT_TRUE(claims_.TryClaim(LeaseId{3000}));
 }
 
+// The lease takes 600 of the 1000 bytes that three members have, so the others must learn of its claim.
+class LargeExpiryTest : public ExpiryClaimsTest {
+ protected:
+  static constexpr LeaseId kLease{600};
+
+  void SetUp() override {
+    Measure();
+    ASSERT_FALSE(claims_.TryClaim(kLease));
+    ASSERT_TRUE(Step(0).empty());
+    ASSERT_FALSE(claims_.TryClaim(kLease)) << "it is not reported yet";
+  }
+  void Measure() {
+    account_.Step({.spendable = 1000,
+                   .price_of_all = 10'000,
+                   .voters = {raft::NodeId{1}, raft::NodeId{2}, raft::NodeId{3}}});
+  }
+  void HearOfClaim(std::uint64_t bytes) {
+    account_.OnReport({.member = raft::NodeId{2}, .spendable = 1000, .claimed = bytes});
+  }
+  std::uint64_t ApplyOwnReport() {
+    const DiskReport report = account_.DueReport(/*listed_as_low=*/false).value();
+    account_.OnReport(report);
+    return report.claimed;
+  }
+};
+
+TEST_F(LargeExpiryTest, YieldsToADeletionThatWasReportedFirst) {
+  HearOfClaim(600);
+  EXPECT_EQ(ApplyOwnReport(), 600);
+  EXPECT_FALSE(claims_.TryClaim(kLease));
+  EXPECT_EQ(ApplyOwnReport(), 0);
+  HearOfClaim(0);
+  EXPECT_FALSE(claims_.TryClaim(kLease));
+  EXPECT_EQ(ApplyOwnReport(), 600);
+  EXPECT_TRUE(claims_.TryClaim(kLease));
+}
+
+TEST_F(LargeExpiryTest, IsConfirmedByASlowReport) {
+  for (int second = 1; second < 5; ++second) {
+    Step(second);
+    EXPECT_FALSE(claims_.TryClaim(kLease));
+  }
+  EXPECT_EQ(ApplyOwnReport(), 600);
+  EXPECT_TRUE(claims_.TryClaim(kLease));
+}
+
+TEST_F(LargeExpiryTest, EndsItsClaimWhenTheLeaderStopsAsking) {
+  for (int second = 1; second < 8; ++second) {
+    Step(second);
+    Measure();
+  }
+  EXPECT_EQ(ApplyOwnReport(), 0);
+}
+
 }  // namespace
 }  // namespace cairn::kv
