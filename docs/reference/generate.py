@@ -1,10 +1,11 @@
-"""Rewrites the generated part of each page in this folder from the programs' --help and /metrics.
+"""Rewrites the generated part of each page in this folder from the programs' own output.
 
 Usage: /usr/bin/python3 docs/reference/generate.py [DIRECTORY WITH cairnd AND cairnctl]
 """
 
 import contextlib
 import http.client
+import json
 import pathlib
 import re
 import socket
@@ -21,9 +22,13 @@ TIMEOUT_SECONDS = 60
 CLEAN_ENVIRONMENT = {"PATH": "/usr/bin:/bin"}
 
 
+def output_of(*command: str) -> str:
+    return subprocess.run(command, env=CLEAN_ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          timeout=TIMEOUT_SECONDS, check=True).stdout
+
+
 def help_of(*command: str) -> str:
-    return subprocess.run([*command, "--help"], env=CLEAN_ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True,
-                          text=True, timeout=TIMEOUT_SECONDS, check=True).stdout
+    return output_of(*command, "--help")
 
 
 def table(header: list[str], rows: list[list[str]]) -> str:
@@ -34,7 +39,7 @@ def table(header: list[str], rows: list[list[str]]) -> str:
 
 
 def verbatim(text: str) -> str:
-    return f"```text\n{text.expandtabs(2).strip()}\n```\n"
+    return "```text\n" + text.expandtabs(2).lstrip("\n").rstrip() + "\n```\n"
 
 
 def configuration(cairnd: str) -> str:
@@ -51,10 +56,23 @@ def configuration(cairnd: str) -> str:
 
 
 def cli(cairnctl: str) -> str:
-    listing = help_of(cairnctl).split("\nCOMMANDS:\n")[1].split("\nOPTIONS:\n")[0]
-    groups = [[heading, ", ".join(f"`{name}`" for name in re.findall(r"^\t(.+?)  ", lines, re.MULTILINE))]
-              for heading, lines in re.findall(r"^(\w.*):\n((?:\t.*\n)+)", listing, re.MULTILINE)]
-    return "\n".join(["## Commands\n", table(["Subject", "Commands"], groups)])
+    listing, options = help_of(cairnctl).split("\nCOMMANDS:\n")[1].split("\nOPTIONS:\n")
+    groups = {heading: re.findall(r"^\t(.+?)  ", lines, re.MULTILINE)
+              for heading, lines in re.findall(r"^(\w.*):\n((?:\t.*\n)+)", listing, re.MULTILINE)}
+    rows = [[heading, ", ".join(f"[`{name}`](#cairnctl-{name.replace(' ', '-')})" for name in names)]
+            for heading, names in groups.items()]
+    parts = ["## Commands\n", table(["Subject", "Commands"], rows), "## Global options\n", verbatim(options)]
+    for heading, names in groups.items():
+        parts.append(f"## {heading}\n")
+        for name in names:
+            own_part = help_of(cairnctl, *name.split()).partition("\nGLOBAL OPTIONS:")[0]
+            parts += [f"### cairnctl {name}\n", verbatim(own_part)]
+    return "\n".join(parts)
+
+
+def doctor(cairnctl: str) -> str:
+    checks = json.loads(output_of(cairnctl, "doctor", "--list-checks", "--write-out=json"))
+    return table(["Check", "Meaning"], [[f"`{name}`", re.sub(r"--[\w-]+", r"`\g<0>`", text)] for name, text in checks.items()])
 
 
 def reserve_port(stack: contextlib.ExitStack) -> int:
@@ -108,6 +126,7 @@ def pages(cairnd: str, cairnctl: str) -> dict[pathlib.Path, str]:
     """The text that each page should have. What stands above the marker is kept."""
     generated = {HERE / "configuration.md": configuration(cairnd),
                  HERE / "cli.md": cli(cairnctl),
+                 HERE / "doctor.md": doctor(cairnctl),
                  HERE / "metrics.md": metrics(scrape(cairnd))}
     return {path: f"{path.read_text(encoding='utf-8').split(MARKER)[0]}{MARKER}\n{text}" for path, text in generated.items()}
 

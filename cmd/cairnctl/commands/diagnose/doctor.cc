@@ -16,6 +16,7 @@
 #include "cmd/cairnctl/output/space_report.h"
 #include "kv/config/environment.h"
 #include "kv/config/urls.h"
+#include "kv/feature/diagnosis/checks/catalog.h"
 #include "kv/feature/diagnosis/checks/reports.h"
 #include "kv/feature/diagnosis/checks/rules.h"
 #include "kv/feature/diagnosis/checks/tolerance.h"
@@ -131,6 +132,18 @@ std::string DoctorJson(const v1::DiagnoseResponse& cluster, const std::optional<
   return DumpJson(json) + "\n";
 }
 
+std::string ChecksText() {
+  std::string text;
+  for (const auto& [name, meaning] : kv::diagnosis::kChecks) text += fmt::format("{:<28}{}\n", name, meaning);
+  return text;
+}
+
+std::string ChecksJson() {
+  nlohmann::ordered_json json;
+  for (const auto& [name, meaning] : kv::diagnosis::kChecks) json[name] = meaning;
+  return DumpJson(json) + "\n";
+}
+
 constexpr Usage kDoctorUsage = {
     .path = "doctor",
     .arguments = "",
@@ -153,9 +166,11 @@ constexpr Usage kDoctorUsage = {
 
 struct DoctorFlags {
   std::string without;
+  bool list_checks = false;
 
   void AddTo(FlagSet& flags) {
     flags.Add("without", &without, "say whether these members can stop: names or IDs, separated by commas");
+    flags.Add("list-checks", &list_checks, "print each check's name and meaning, and examine nothing");
   }
 };
 
@@ -171,6 +186,11 @@ absl::Status RunDoctor(CommandContext& context, const Arguments& arguments, cons
   const std::string& format = context.options().format;
   if (format != "simple" && format != "json")
     return BadFeature("doctor supports the output formats simple and json");
+  if (flags.list_checks) {
+    // Exit code 0 would pass for the permission to stop a member.
+    if (context.flags().IsSet("without")) return BadArguments("give --list-checks or --without, not both");
+    return context.Write(format == "json" ? ChecksJson() : ChecksText());
+  }
   CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   CAIRN_ASSIGN_OR_RETURN(const v1::DiagnoseResponse cluster,
                          CollectReports(context, FlagsForFindings(context), AwaitStreams::kYes));

@@ -126,7 +126,7 @@ void CheckLinks(const MemberReport& a, const MemberReport& b, const Commands& co
   } else if (fails(forward)) {
     const bool one_way = back != nullptr && !fails(back);
     out.push_back(
-        {.check = one_way ? "one-way-partition" : "partition",
+        {.check = one_way ? CheckName("one-way-partition") : CheckName("partition"),
          .members = {from, to},
          .cause = one_way ? fmt::format("{0} cannot connect to {1}, but {1} can connect to {0}", from, to)
                   : fails(back)
@@ -240,7 +240,7 @@ void CheckProgress(const Reports& all, const MemberReport& member, const Command
   }
   if (symptom.empty()) return;
   const std::string name = DisplayName(member);
-  out.push_back({.check = degraded ? "member-degraded" : "slow-progress",
+  out.push_back({.check = degraded ? CheckName("member-degraded") : CheckName("slow-progress"),
                  .severity = degraded ? Severity::kCritical : Severity::kWarning,
                  .members = {name},
                  .cause = name + (degraded ? " is degraded: it does not lead, and is not ready"

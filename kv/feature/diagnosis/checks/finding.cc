@@ -15,7 +15,7 @@ namespace {
 cairn::v1::DiagnosisFinding ToMessage(const Finding& finding) {
   constexpr const char* kNames[] = {"critical", "warning", "note"};
   cairn::v1::DiagnosisFinding message;
-  message.set_check(finding.check);
+  message.set_check(std::string(finding.check.text()));
   message.set_severity(kNames[static_cast<int>(finding.severity)]);
   for (const std::string& member : finding.members) message.add_members(EscapeInvalidUtf8(member));
   message.set_cause(EscapeUnprintable(finding.cause));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cairn/diagnosis.pb.h"
+#include "kv/feature/diagnosis/checks/catalog.h"
 
 namespace cairn::kv::diagnosis {
 
@@ -12,7 +13,7 @@ enum class Severity : std::uint8_t { kCritical, kWarning, kNote };
 
 // One diagnosed problem, with its evidence and a suggested remedy.
 struct Finding {
-  std::string check = {};
+  CheckName check;
   Severity severity = Severity::kWarning;
   std::vector<std::string> members = {};
   std::string cause = {};

@@ -99,7 +99,7 @@ void CheckOmissions(const Reports& all, const Commands& commands, Findings& out)
   };
   if (!any([](const auto& each) { return each.has_exposure(); })) return;
   if (!any([](const auto& each) { return each.exposure().auth_enabled(); }) &&
-      std::ranges::count(out, "open-store", &Finding::check) == 0) {
+      std::ranges::count(out, CheckName("open-store"), &Finding::check) == 0) {
     out.push_back(
         {.check = "no-authentication",
          .severity = Severity::kNote,

@@ -54,7 +54,7 @@ void CheckRepairs(const MemberReport& member, Findings& out) {
   if (!repairs.backoff() && !member.details().corruption().empty()) return;
   const std::string name = DisplayName(member);
   out.push_back(
-      {.check = repairs.backoff() ? "repeated-repairs" : "self-repair",
+      {.check = repairs.backoff() ? CheckName("repeated-repairs") : CheckName("self-repair"),
        .severity = repairs.backoff() ? Severity::kWarning : Severity::kNote,
        .members = {name},
        .cause = repairs.backoff() ? fmt::format("{} began {} repairs in a row, and delays the next", name,
@@ -219,7 +219,7 @@ void CheckArchiveShared(const MemberReport& leader, const Reports& all, Findings
 
 void CheckArchiveWriter(const MemberReport& member, const Commands& commands, Findings& out) {
   const auto& archive = member.details().archive();
-  const auto add = [&](const char* check, const char* cause, std::string evidence) -> Finding& {
+  const auto add = [&](CheckName check, const char* cause, std::string evidence) -> Finding& {
     return out.emplace_back(Finding{
         .check = check,
         .members = {DisplayName(member)},
