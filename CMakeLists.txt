@@ -15,7 +15,7 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan would preprocess each source once more.
 # A GCC that was built for glibc before 2.30, as conda-forge's is, would time std::condition_variable by the wall clock, and a
-# step of that clock would stop Raft's timers (tests/integration/clock_step_test.py).
+# step of that clock would stop Raft's timers (tests/integration/lease/clock_step_test.py).
 add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)

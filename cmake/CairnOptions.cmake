@@ -11,6 +11,23 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
+# The C++ runtime of a compiler outside the system's folders is usually newer than the system's, with which the programs
+# would not start. The packages carry a copy instead (deploy/package/release.py).
+set(runtime_owner ${CMAKE_CXX_COMPILER})
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+  set(runtime_owner g++)  # As below.
+endif()
+execute_process(COMMAND ${runtime_owner} -print-file-name=libstdc++.so.6 OUTPUT_VARIABLE runtime
+                OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+if(IS_ABSOLUTE ${runtime} AND NOT CMAKE_CROSSCOMPILING)
+  file(REAL_PATH ${runtime} runtime)
+  cmake_path(GET runtime PARENT_PATH runtime)
+  if(NOT runtime MATCHES "^(/usr)?/lib(64)?(/[^/]+-linux-gnu)?$")
+    # CMake pads its own RPATH variables with an empty entry, which makes the loader search the working directory.
+    add_link_options(LINKER:-rpath,${runtime})
+  endif()
+endif()
+
 find_program(CCACHE ccache)
 if(CAIRN_PROFILE)
   set(CCACHE "")  # Such objects depend on where they lie and on counts that no two trainings share.

@@ -3,6 +3,7 @@
 # Each cairn_test is a program that can be built and run alone. Each would compile GoogleTest's templates and link the libraries
 # again, so the default target builds their sources as a few joined programs instead (tests/CMakeLists.txt).
 
+include(CairnTiers)
 include(CheckLinkerFlag)
 include(GoogleTest)
 
@@ -71,7 +72,7 @@ function(cairn_test name)
 endfunction()
 
 # cairn_joined_tests(NAME PARTS a_test ... [PCH ...] [TIMEOUT s]): precedes the cairn_test of each part.
-# The tests with MoreSeeds in their name get the label `seeds`, which the default run leaves out.
+# The tests with MoreSeeds in their name belong to the tier `ci`.
 function(cairn_joined_tests name)
   cmake_parse_arguments(ARG "" "PCH;TIMEOUT" "PARTS" ${ARGN})
   foreach(part IN LISTS ARG_PARTS)
@@ -85,7 +86,7 @@ function(cairn_joined_tests name)
   set(labelling ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
   file(WRITE ${labelling} "if(${name}_TESTS)\n  set_tests_properties(\${${name}_TESTS} PROPERTIES LABELS \"${labels}\")\nendif()\n")
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labelling})
-  cairn_discover_(${name} *MoreSeeds* seeds "${ARG_TIMEOUT}")
+  cairn_discover_(${name} *MoreSeeds* ci "${ARG_TIMEOUT}")
 endfunction()
 
 # cairn_on_demand(GROUP TARGET...): moves targets from the default target to one of these two.

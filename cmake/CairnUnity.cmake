@@ -2,7 +2,7 @@
 # that its neighbours need as well (docs/internals/architecture.md). So within a target, names in unnamed namespaces have to differ.
 #
 # Sources that are named in `edited.txt` of the build folder are compiled alone, which takes seconds. `./dev` adds to it
-# whatever differs from HEAD.
+# whatever differs from HEAD, and the sources that include such a header if they are few.
 #
 # CMake's own UNITY_BUILD is not used: it names sources by their full paths, so ccache could not serve one clone from another.
 

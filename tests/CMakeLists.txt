@@ -21,6 +21,10 @@ cairn_joined_tests(cluster_tests PCH grpc TIMEOUT 600
 cairn_joined_tests(tools_tests PCH grpc
   PARTS cairn_bench_test cairnctl_test cairnd_test fuzz_smoke_test kv_archive_test kv_objects_test)
 
+# What the release tier runs under ThreadSanitizer, beside a cluster: the parts whose tests share data between threads.
+set(CAIRN_THREADED_TESTS raft_replica_test raft_transport_test kv_api_test kv_client_test kv_http2_test kv_watch_test)
+add_custom_target(cairn_threaded_tests DEPENDS ${CAIRN_THREADED_TESTS})
+
 add_subdirectory(raft)
 add_subdirectory(kv)
 add_subdirectory(jepsen)
@@ -31,7 +35,7 @@ add_subdirectory(fuzz)
 add_subdirectory(bench)
 add_subdirectory(integration)
 add_subdirectory(tidy)
-add_subdirectory(checks)
+add_subdirectory(tiers)
 
 get_directory_property(benchmarks DIRECTORY bench BUILDSYSTEM_TARGETS)
 cairn_on_demand(cairn_benchmarks ${benchmarks} client_bench make_etcd_snapshot recipes_bench)

@@ -6,7 +6,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: '17 2 * * 0'  # Every check, once a week.
+    - cron: '17 2 * * 0'  # The release check, once a week.
   workflow_dispatch:
 
 permissions:
@@ -19,11 +19,7 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '[1,2,3,4,5,6,7,8]' || '[1]') }}
+    timeout-minutes: 300
     container:
       image: debian:12
       # Tests wait for detached members to exit, so PID 1 must reap them. Without privileges, the tests that mount
@@ -32,7 +28,6 @@ jobs:
     env:
       LANG: C.UTF-8
       XDG_CACHE_HOME: /var/cache/ci
-      FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     steps:
       # Without git, the checkout is no repository. ./dev installs the rest.
       - name: Install git
@@ -50,48 +45,11 @@ jobs:
           path: ${{ env.XDG_CACHE_HOME }}
           key: debian12-${{ github.sha }}
           restore-keys: debian12-
-      # Without it, the stages that need kube-apiserver, helm or an S3 server are skipped.
+      # Without it, the tests that need kube-apiserver, helm or an S3 server are skipped.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - if: env.FULL != 'true'
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
-      # A job that is run again resumes with the stages that have not passed.
-      - if: env.FULL == 'true'
-        uses: actions/cache/restore@v4
-        with:
-          path: build/full
-          key: full-${{ github.run_id }}-${{ matrix.shard }}-${{ github.run_attempt }}
-          restore-keys: full-${{ github.run_id }}-${{ matrix.shard }}-
-      - if: env.FULL == 'true'
-        run: ./dev test --full --resume --shard ${{ matrix.shard }}/${{ strategy.job-total }}
-        timeout-minutes: 345
-      - if: env.FULL == 'true' && !cancelled()
-        uses: actions/cache/save@v4
-        with:
-          path: build/full
-          key: full-${{ github.run_id }}-${{ matrix.shard }}-${{ github.run_attempt }}
-      - if: env.FULL == 'true' && !cancelled()
-        uses: actions/upload-artifact@v4
-        with:
-          name: stages-${{ matrix.shard }}
-          path: build/full
-          if-no-files-found: ignore
-          overwrite: true
-
-  table:
-    needs: check
-    if: (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && !cancelled()
-    runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0  # So that the commit is abbreviated as in the results.
-          persist-credentials: false
-      - uses: actions/download-artifact@v4
-        with:
-          pattern: stages-*
-          path: build/full
-          merge-multiple: true
-      - run: ./dev test --full --list
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: ./dev test --release

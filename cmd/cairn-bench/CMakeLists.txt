@@ -4,12 +4,7 @@ cairn_page_files(cmd/cairn-bench/report/page_files.h cairn::bench
   cmd/cairn-bench/report/latency_chart.js cmd/cairn-bench/report/page.js)
 
 cairn_library(cairn_bench_parts
-  SOURCES compare/bench_target.cc compare/compare_report.cc compare/comparison.cc compare/load_driver.cc
-          compare/loads.cc compare/run_compare.cc compare/runner.cc compare/scoped_directory.cc
-          compare/trials/failover.cc compare/trials/go_client.cc compare/trials/kubernetes.cc compare/trials/lease_expiry.cc
-          compare/trials/maintenance.cc compare/trials/neighbors.cc compare/trials/restart.cc compare/trials/secure.cc
-          compare/trials/sessions.cc compare/trials/sustained.cc
-          load/connections.cc load/grant_leases.cc load/load_loop.cc load/load_options.cc load/load_stats.cc load/load_thread.cc
+  SOURCES load/connections.cc load/load_loop.cc load/load_options.cc load/load_stats.cc load/load_thread.cc
           load/measure.cc load/process_usage.cc load/rate_search.cc load/watcher_group.cc load/workload.cc
           kubernetes/control_plane.cc
           operation/kinds.cc operation/kubernetes.cc operation/kv.cc operation/lease.cc operation/put_pipeline.cc
@@ -18,7 +13,7 @@ cairn_library(cairn_bench_parts
           load_flags.cc run_load.cc
           ${page_files}
           lean/lean_connection.cc lean/lean_loop.cc lean/lean_requests.cc
-  DEPS cairn_client cairn_html_page cairn_jepsen_cluster cairn_version absl::synchronization CLI11::CLI11
+  DEPS cairn_client cairn_html_page cairn_version absl::synchronization CLI11::CLI11
        cairn_json
        cairn_kv_model OpenSSL::SSL ${CAIRN_NGHTTP2}
   PCH grpc)

@@ -19,7 +19,6 @@ void PrintHelp(std::FILE* out) {
   fmt::print(out, "cairn-bench VERB [OPTIONS]; 'cairn-bench VERB --help' says more.\n\n");
   for (const OperationKind& kind : OperationKinds())
     fmt::print(out, "  {:<10} {}\n", kind.name, kind.summary);
-  fmt::print(out, "  {:<10} {}\n", "compare", "measure cairn and etcd side by side");
 }
 
 int Main(int argc, char** argv) {
@@ -32,7 +31,6 @@ int Main(int argc, char** argv) {
   for (const OperationKind& kind : OperationKinds()) {
     if (kind.name == name) return RunLoad(kind, argc - 1, argv + 1);
   }
-  if (name == "compare") return RunCompare(argc - 1, argv + 1);
   if (name == "--version") {
     fmt::print("cairn-bench {} ({})\n", CAIRN_VERSION, cairn::BuildCommit());
     return kOk;

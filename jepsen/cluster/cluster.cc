@@ -39,7 +39,6 @@ absl::Status PrepareDisk(ServerNode& node, const ClusterOptions& options) {
                            SmallDisk::Mount(directory, options.small_disks_mib));
     node.set_disk(std::move(disk));
   }
-  node.gate().Delay(options.sync_delay);
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error) return absl::UnavailableError(fmt::format("cannot create {}: {}", directory, error.message()));
@@ -78,7 +77,7 @@ absl::StatusOr<std::unique_ptr<TortureCluster>> TortureCluster::Create(const Clu
                       .proxy_port = ports[4 * i + (has_proxies ? 2 : 1)],
                       .directory = fmt::format("{}/{}", options.directory, name),
                       .log = fmt::format("{}/{}.log", options.logs, name),
-                      .gated = !options.bare || options.sync_delay > milliseconds(0),
+                      .gated = !options.bare,
                       .secure = options.secure};
     if (options.namespaces != nullptr) {
       config.address = Namespaces::AddressOf(i);

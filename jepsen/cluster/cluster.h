@@ -32,8 +32,6 @@ struct ClusterOptions {
   std::uint64_t seed = 0;
   // For measurements: no proxies, sync gates or test clocks, and so no network, sync or clock faults.
   bool bare = false;
-  // Added to every sync from the start, even in a bare cluster.
-  std::chrono::milliseconds sync_delay{0};
   // Null selects proxies on loopback. Must outlive the cluster.
   Namespaces* namespaces = nullptr;
   bool secure = false;  // Mutual TLS on client and peer ports; certificates are written to `directory`/certs.

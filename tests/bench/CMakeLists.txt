@@ -1,4 +1,4 @@
-# For steady_load.py. Nothing else needs libfuse.
+# For servers.py. Nothing else needs libfuse.
 find_library(CAIRN_FUSE fuse3)
 if(CAIRN_FUSE)
   cairn_binary(network_disk SOURCES network_disk.cc DEPS cairn_base absl::strings ${CAIRN_FUSE})
@@ -15,5 +15,4 @@ cairn_binary(cairn_micro_bench
   DEPS cairn_apply cairn_core cairn_log cairn_transport benchmark::benchmark
   PCH grpc)
 
-add_test(NAME bench.publish COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/publish_test.py)
-set_tests_properties(bench.publish PROPERTIES TIMEOUT 30 LABELS tidy)
+cairn_script_tests(bench)

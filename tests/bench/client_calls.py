@@ -15,8 +15,8 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
-from cluster import Cluster  # noqa: E402
-from programs import run  # noqa: E402
+from harness.cluster import Cluster  # noqa: E402
+from harness.programs import run  # noqa: E402
 
 BIN = ROOT / "build/release/bin"
 GO = ROOT / "build/etcd-3.5-go"

@@ -1,5 +1,5 @@
 // A block device in memory with the latency and the limits of a cloud provider's network disk; for
-// steady_load.py.
+// servers.py.
 //
 //   network_disk FILE MEBIBYTES LATENCY_MICROSECONDS IOPS MEGABYTES_PER_SECOND
 //

@@ -15,10 +15,10 @@ from google.protobuf import json_format
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
-from cluster import Cluster, Node, free_ports  # noqa: E402, F401
-from pki import client_files  # noqa: E402
-from rpc import MESSAGES, METHODS, Rpc  # noqa: E402
-from users import enable, login, password  # noqa: E402
+from harness.cluster import Cluster, Node, free_ports  # noqa: E402, F401
+from harness.pki import client_files  # noqa: E402
+from harness.rpc import MESSAGES, METHODS, Rpc  # noqa: E402
+from harness.users import enable, login, password  # noqa: E402
 
 Call = Callable[[], object]
 Fields = dict[str, Any]

@@ -14,7 +14,7 @@ import time
 
 from operation_callers import ROOT, Cluster, Server
 from operation_rows import Inputs, Row, all_rows
-from pki import TlsCluster
+from harness.pki import TlsCluster
 
 BIN = ROOT / "build/release/bin"
 TURN_SECONDS = 0.05

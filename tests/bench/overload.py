@@ -26,7 +26,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
-from cluster import Cluster, wait_for  # noqa: E402
+from harness.cluster import Cluster, wait_for  # noqa: E402
 
 BIN = ROOT / "build" / "release" / "bin"
 KEYS = ["--key-size", "32", "--channels", "8"]

@@ -9,9 +9,9 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
-from cluster import Cluster  # noqa: E402
-from pki import TlsCluster, client_files  # noqa: E402
-from programs import run  # noqa: E402
+from harness.cluster import Cluster  # noqa: E402
+from harness.pki import TlsCluster, client_files  # noqa: E402
+from harness.programs import run  # noqa: E402
 
 BENCH = ROOT / "build" / "release" / "bin" / "cairn-bench"
 # By numbers, not by time: a slow machine is to learn the same.

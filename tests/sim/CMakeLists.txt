@@ -24,9 +24,8 @@ cairn_test(cairn_sim_test SOURCES cluster_test.cc health_test.cc idle_clock_test
   DEPS cairn_sim PCH grpc TIMEOUT 600)
 
 add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test.sh $<TARGET_FILE:cairn-sim>)
+set_tests_properties(cairn_sim_repeats PROPERTIES TIMEOUT 600 LABELS sim)
 # Other seeds each time: a failure prints its own.
-add_test(NAME cairn_sim_fresh_seeds COMMAND cairn-sim --hours 0.04 --minutes 3)
-set_tests_properties(cairn_sim_repeats cairn_sim_fresh_seeds PROPERTIES TIMEOUT 600 LABELS sim)
-set_property(TEST cairn_sim_fresh_seeds APPEND PROPERTY LABELS long)
-add_test(NAME cairn_sim_damages COMMAND cluster_tests --gtest_filter=RepairTest.SeededDamagesHeal)
-set_tests_properties(cairn_sim_damages PROPERTIES TIMEOUT 1200 LABELS "sim;long" ENVIRONMENT CAIRN_DAMAGES=10000)
+cairn_tiered_test(cairn_sim_fresh_seeds TIER release SECONDS 150 LABELS sim COMMAND cairn-sim --hours 0.04 --minutes 3)
+cairn_tiered_test(cairn_sim_damages TIER release SECONDS 40 LABELS sim ENVIRONMENT CAIRN_DAMAGES=10000
+  COMMAND cluster_tests --gtest_filter=RepairTest.SeededDamagesHeal)

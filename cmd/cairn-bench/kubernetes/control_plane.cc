@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "jepsen/cluster/interrupt.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"
 
@@ -59,7 +58,6 @@ ObjectTable::ObjectTable(const LoadOptions& options)
 absl::Status ObjectTable::Populate(kv::client::Kv& store, const kv::client::CallOptions& call) {
   Rng rng(permanent_);
   for (std::size_t first = 0; first < revisions_.size(); first += kObjectsPerTxn) {
-    if (jepsen::interrupted) return absl::CancelledError("interrupted");
     const std::size_t end = std::min(first + kObjectsPerTxn, revisions_.size());
     pb::TxnRequest reads;
     for (std::size_t object = first; object < end; ++object) {

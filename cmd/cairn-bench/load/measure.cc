@@ -16,7 +16,6 @@
 #include "cmd/cairn-bench/load/load_loop.h"
 #include "cmd/cairn-bench/load/process_usage.h"
 #include "cmd/cairn-bench/load/watcher_group.h"
-#include "jepsen/cluster/interrupt.h"
 #include "kv/client/proto.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"
@@ -104,11 +103,8 @@ void AddUsages(const Usages& before, const Usages& after, Measurement& measureme
       measurement.cpu_seconds = cpu;
       measurement.peak_bytes = usage.peak_bytes;
     } else {
-      measurement.servers.push_back({.process = process,
-                                     .name = NameOf(process),
-                                     .cpu_seconds = cpu,
-                                     .peak_bytes = usage.peak_bytes,
-                                     .anonymous_bytes = usage.anonymous_bytes});
+      measurement.servers.push_back(
+          {.process = process, .name = NameOf(process), .cpu_seconds = cpu, .peak_bytes = usage.peak_bytes});
     }
   }
 }
@@ -117,11 +113,10 @@ void AddUsages(const Usages& before, const Usages& after, Measurement& measureme
 void WaitForEnd(const LoadOptions& options, Phase& phase, ProgressLine& progress) {
   const Clock::time_point end =
       phase.began() + (options.total > 0 ? std::chrono::milliseconds(kMaxRunTime) : options.duration);
-  while (!jepsen::interrupted && Clock::now() < end) {
+  while (Clock::now() < end) {
     if (phase.WaitForStop(std::min<Clock::time_point>(Clock::now() + kProgressStep, end))) return;
     progress.Show(Clock::now() - phase.began(), phase.succeeded, phase.failed);
   }
-  if (jepsen::interrupted) return phase.Stop({});  // Nothing more is sent.
   phase.Stop();
 }
 
@@ -200,7 +195,6 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   WaitForEnd(options, phase, progress);
   // Requests still in flight count, because they started during the measurement.
   for (Thread& thread : threads) thread.Stop();
-  if (jepsen::interrupted) return absl::CancelledError("interrupted");
 
   const Clock::time_point last_response = Clock::now();
   for (const auto& loop : loops) {

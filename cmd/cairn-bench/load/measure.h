@@ -39,8 +39,7 @@ struct ServerUsage {
   pid_t process = 0;
   std::string name;
   double cpu_seconds = 0;
-  std::int64_t peak_bytes = 0;       // Since process start, as the kernel tracks it.
-  std::int64_t anonymous_bytes = 0;  // At the end; as in ProcessUsage.
+  std::int64_t peak_bytes = 0;  // Since process start, as the kernel tracks it.
 };
 
 struct Measurement {
@@ -52,8 +51,7 @@ struct Measurement {
   double busiest_thread = 0;  // Highest utilization of a load thread, from 0 to 1.
   std::int64_t peak_bytes = 0;
   std::vector<ServerUsage> servers;  // Only processes that could be inspected.
-  double watch_lag_seconds = 0;   // kubernetes: from the last response to the last event; part of `seconds`.
-  double disk_per_live_byte = 0;  // Set by the trial of a large store.
+  double watch_lag_seconds = 0;  // kubernetes: from the last response to the last event; part of `seconds`.
 
   // Throughput. Excludes requests that were still in flight when the duration ended.
   double PerSecond() const;

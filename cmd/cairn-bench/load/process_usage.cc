@@ -36,7 +36,6 @@ std::optional<ProcessUsage> UsageOf(pid_t process) {
   std::ifstream status(fmt::format("/proc/{}/status", process));
   for (std::string line; std::getline(status, line);) {
     usage.peak_bytes += BytesIn(line, "VmHWM:");
-    usage.anonymous_bytes += BytesIn(line, "RssAnon:") + BytesIn(line, "RssShmem:");
   }
   return usage;
 }

@@ -16,8 +16,6 @@ namespace cairn::bench {
 struct ProcessUsage {
   std::chrono::nanoseconds cpu{0};  // Includes threads that have exited.
   std::int64_t peak_bytes = 0;      // Peak resident set size.
-  // Resident memory without reclaimable file pages: etcd maps its whole database, and cairn does not.
-  std::int64_t anonymous_bytes = 0;
 };
 
 // None if there is no such process.

@@ -57,13 +57,12 @@ Json Level(const LoadStats::Series& series) {
           {"max", max}};
 }
 
-Json RunData(const NamedRun& run) {
-  const Measurement& measurement = *run.measurement;
+Json RunData(const Measurement& measurement) {
   const Histogram& latencies = measurement.total.latencies;
   Json percentiles = Json::array();
   for (const double quantile : {0.5, 0.99, 0.999, 0.9999, 1.0})
     percentiles.push_back(MicrosAt(latencies, quantile));
-  return {{"name", run.name},
+  return {{"name", measurement.servers.empty() ? "the server" : measurement.servers.front().name},
           {"per_second", measurement.PerSecond()},
           {"percentiles", percentiles},
           {"errors", measurement.total.errors},
@@ -77,22 +76,14 @@ Json RunData(const NamedRun& run) {
 
 }  // namespace
 
-Json LoadData(const std::string& name, const std::vector<NamedRun>& runs) {
-  Json data = Json::array();
-  for (const NamedRun& run : runs) data.push_back(RunData(run));
-  return {{"name", name},
-          {"description", runs.empty() ? "" : Describe(runs.front().measurement->options)},
-          {"runs", data}};
-}
-
 Json PageData(const Measurement& measurement) {
-  const std::string label = measurement.servers.empty() ? "the server" : measurement.servers.front().name;
   return {{"headline",
            fmt::format("{}: {:.0f} operations/s, median latency {:.2f} ms", measurement.options.operation,
                        measurement.PerSecond(), MicrosAt(measurement.total.latencies, 0.5) / 1000)},
           {"ran", fmt::format("Measured for {:.1f} s by cairn-bench.", measurement.seconds)},
           {"warnings", WarningsOf(measurement)},
-          {"loads", Json::array({LoadData("Latency", {{.name = label, .measurement = &measurement}})})}};
+          {"description", Describe(measurement.options)},
+          {"run", RunData(measurement)}};
 }
 
 absl::Status WritePage(const std::string& path, const nlohmann::ordered_json& data, std::string_view text) {

@@ -67,6 +67,7 @@ Json JsonReport(const Measurement& measurement) {
   if (measurement.options.operation == "kubernetes")
     json["watch_lag_seconds"] = measurement.watch_lag_seconds;
   json["per_second"] = measurement.PerSecond();
+  json["reached_rate"] = measurement.ReachedRate();
   json["errors"] = measurement.total.errors;
   json["unsent"] = measurement.stats.unsent();
   json["mean_us"] = Micros(latencies.mean());

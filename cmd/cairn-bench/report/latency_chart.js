@@ -1,16 +1,16 @@
-// How many of the requests were answered within which time: a curve for each run, all on the same axes.
+// How many of the requests were answered within which time.
 //
-// runs: [{name, curve: [[micros, part], ...]}], parts from 0 on, rising. The upward axis gives each further nine the same room, since
-// it is the last of a thousand requests that people wait for. A curve further to the left is the faster one.
+// curve: [[micros, part], ...], parts from 0 on, rising. The upward axis gives each further nine the same room, since
+// it is the last of a thousand requests that people wait for.
 
 const NINES = [[0, "0 %"], [0.5, "50 %"], [0.9, "90 %"], [0.99, "99 %"], [0.999, "99.9 %"], [0.9999, "99.99 %"]];
 
 const nines = (part) => -Math.log10(1 - part);
 
 class LatencyChart extends Chart {
-  constructor(container, runs) {
+  constructor(container, curve) {
     super("Share of requests completed within a time. Arrow keys up and down read values.");
-    this.runs = runs.filter(({curve}) => curve.length > 1);
+    this.curve = curve;
     this.height = null;  // The cursor: a place on the upward axis, or null.
     container.append(this.plot, this.readout);
     this.trackPointer((event) => this.heightAt(event.clientY));
@@ -21,7 +21,7 @@ class LatencyChart extends Chart {
 
   // --- where things are ---
 
-  get top() { return Math.max(1, ...this.runs.map(({curve}) => nines(curve.at(-1)[1]))); }
+  get top() { return Math.max(1, nines(this.curve.at(-1)[1])); }
 
   x(micros) { return rescale(Math.log10(Math.max(micros, 1)), [this.low, this.high], [this.left, this.right]); }
 
@@ -36,17 +36,17 @@ class LatencyChart extends Chart {
 
   draw() {
     const width = this.plot.clientWidth;
-    if (width === 0 || this.runs.length === 0) return;
+    if (width === 0 || this.curve.length < 2) return;
     this.left = 62;
     this.right = width - 14;
     this.bottom = width < 600 ? 210 : 270;
-    const times = this.runs.flatMap(({curve}) => [curve[0][0], curve.at(-1)[0]]).map((micros) => Math.log10(Math.max(micros, 1)));
+    const times = [this.curve[0][0], this.curve.at(-1)[0]].map((micros) => Math.log10(Math.max(micros, 1)));
     this.low = Math.floor(Math.min(...times) * 4) / 4;
     this.high = Math.max(this.low + 0.5, Math.ceil(Math.max(...times) * 4) / 4);
 
     this.cursor = make("g");
     this.plot.replaceChildren(make("svg", {viewBox: `0 0 ${width} ${this.bottom + 24}`, "aria-hidden": "true"},
-      this.grid(), ...this.runs.map((run, i) => this.curve(run, i)), this.cursor));
+      this.grid(), this.line(), this.cursor));
     this.point(this.height);
   }
 
@@ -68,8 +68,8 @@ class LatencyChart extends Chart {
     return grid;
   }
 
-  curve({curve}, place) {
-    return lineSeries(`run run-${place}`, curve.map(([micros, part]) => [this.x(micros), this.y(nines(part))]));
+  line() {
+    return lineSeries("run", this.curve.map(([micros, part]) => [this.x(micros), this.y(nines(part))]));
   }
 
   // --- reading values ---
@@ -88,18 +88,15 @@ class LatencyChart extends Chart {
     this.height = height;
     this.cursor?.replaceChildren();
     if (height === null) {
-      this.readout.replaceChildren("Point at a height to read each server's latency at that percentile.");
+      this.readout.replaceChildren("Point at a height to read the latency at that percentile.");
       return;
     }
     const part = 1 - 10 ** -height;
     const y = this.y(height);
     this.cursor?.append(horizontalLine("cursor", this, y));
-    const words = this.runs.map(({name, curve}) => {
-      const micros = (curve.find(([, reached]) => reached >= part - 1e-9) ?? curve.at(-1))[0];
-      this.cursor?.append(make("circle", {class: "run-mark", cx: this.x(micros), cy: y, r: 4}));
-      return `${name} ${duration(micros)}`;
-    });
+    const [micros] = this.curve.find(([, reached]) => reached >= part - 1e-9) ?? this.curve.at(-1);
+    this.cursor?.append(make("circle", {class: "run-mark", cx: this.x(micros), cy: y, r: 4}));
     const digits = Math.max(0, Math.ceil(height) - 1);
-    this.readout.replaceChildren(make("b", {}, `${(part * 100).toFixed(digits)} % `), `within ${words.join(", ")}`);
+    this.readout.replaceChildren(make("b", {}, `${(part * 100).toFixed(digits)} % `), `within ${duration(micros)}`);
   }
 }

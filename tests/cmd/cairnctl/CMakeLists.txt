@@ -29,10 +29,8 @@ cairnctl_fuzzer(output/pretty_value_fuzzer.cc PARTS output/kubernetes_value.cc o
 # Needs Debian's etcdctl, and its etcd for the first; without them it is skipped with a note. The first shows that cairnctl is like etcdctl,
 # the second that the two of them see no difference in cairnd either.
 function(cairnctl_vs_etcdctl_test name server)
-  add_test(NAME integration.${name}
-    COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tests/integration/cairnctl_vs_etcdctl.py --cairnctl $<TARGET_FILE:cairnctl>
-      --server ${server})
-  set_tests_properties(integration.${name} PROPERTIES TIMEOUT 300 LABELS "integration;short" SKIP_RETURN_CODE 77)
+  cairn_script_test(integration.${name} ${CMAKE_SOURCE_DIR}/tests/integration/cairnctl/cairnctl_vs_etcdctl.py
+    TIER ci SECONDS 30 LABELS integration ARGUMENTS --cairnctl $<TARGET_FILE:cairnctl> --server ${server})
 endfunction()
 cairnctl_vs_etcdctl_test(cairnctl_vs_etcdctl etcd)
 if(TARGET cairnd)

@@ -11,8 +11,8 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
-from cluster import Cluster, Node, dies_with_parent, free_ports, wait_for  # noqa: E402  pylint: disable=wrong-import-position
-from pki import TlsCluster, client_files  # noqa: E402  pylint: disable=wrong-import-position
+from harness.cluster import Cluster, Node, dies_with_parent, free_ports, wait_for  # noqa: E402  pylint: disable=wrong-import-position
+from harness.pki import TlsCluster, client_files  # noqa: E402  pylint: disable=wrong-import-position
 
 # Debian's programs, whatever comes first in PATH.
 ETCD = "/usr/bin/etcd"

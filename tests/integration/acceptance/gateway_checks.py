@@ -15,7 +15,7 @@ from etcd3gw.watch import Watcher
 
 from bench import wait_for
 from checks import Checks, Context, contains, equal, matches, true
-from pki import client_files
+from harness.pki import client_files
 
 check = Checks()
 

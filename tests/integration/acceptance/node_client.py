@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 
 from bench import JoiningNode, Running, clean_environment
-from pki import client_files
+from harness.pki import client_files
 
 PACKAGE = "etcd3@1.1.2"
 INSTALL_SECONDS = 120

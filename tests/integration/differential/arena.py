@@ -2,13 +2,13 @@
 
 import contextlib
 
-from cluster import Cluster
 from differential.auth import ROOT, AuthRunner, enable_auth
 from differential.messages import request_class
 from differential.runner import Runner
 from differential.side import Side
 from differential.transport import GrpcTransport
-from pki import TlsCluster, client_files
+from harness.cluster import Cluster
+from harness.pki import TlsCluster, client_files
 
 # The same ones for both, since the least TTL of a lease follows from them. etcd's log would be larger than its data.
 FLAGS = ("--heartbeat-interval", "100", "--election-timeout", "1000", "--log-level", "error", "--bcrypt-cost", "4")

@@ -1,4 +1,5 @@
 """That the comparison can fail: whatever one of two servers says differently is reported. No server is needed."""
+# ctest: TIER ci SECONDS 30
 
 import pathlib
 import sys
@@ -7,7 +8,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 # pylint: disable=wrong-import-position
-import suite
+from harness import suite
 from differential.fakes import FILLED_NUMBER, FakeServer, Liar, change_leaf, leaves
 from differential.ledger import Difference
 from differential.messages import DELETE, Event, request_class, response_class

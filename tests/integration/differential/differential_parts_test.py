@@ -1,4 +1,5 @@
 """The parts that are not the comparison: what is excused, the search for a shorter sequence, the generator. No server is needed."""
+# ctest: TIER ci SECONDS 30
 
 import contextlib
 import pathlib
@@ -9,7 +10,7 @@ import unittest.mock
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 # pylint: disable=wrong-import-position
-import suite
+from harness import suite
 from differential.deliberate import Case, explain
 from differential.fakes import FakeServer
 from differential.generator import MAX_MESSAGE_BYTES, Generator

@@ -1,4 +1,5 @@
 """cairnd and Debian's etcd answer the same random requests with the same answers: from one seed always, and from a new one each time."""
+# ctest: TIER ci SECONDS 30
 
 import pathlib
 import random
@@ -11,8 +12,8 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 # pylint: disable=wrong-import-position
-import suite
-from cluster import cairnd_from_environment
+from harness import suite
+from harness.cluster import cairnd_from_environment
 from differential.arena import Arena, AuthArena
 from differential.auth import AuthGenerator
 from differential.deliberate import NEWER_AUTH_RULES, NEWER_AUTH_SETUP

@@ -1,4 +1,5 @@
 """differential_test.py with mutual TLS and auth enabled on both servers."""
+# ctest: TIER release SECONDS 90
 
 import pathlib
 import sys
@@ -6,7 +7,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 # pylint: disable=wrong-import-position
-import suite  # noqa: E402
+from harness import suite  # noqa: E402
 from differential import differential_test  # noqa: E402
 
 

@@ -21,7 +21,7 @@ from differential.arena import Arena, AuthArena
 from differential.auth import AuthGenerator
 from differential.generator import WEIGHTS, Generator
 from differential.session import Session
-from suite import SKIPPED
+from harness.suite import SKIPPED
 
 GROUPS = sorted({kind.split()[0] for kind in WEIGHTS})
 

@@ -7,9 +7,9 @@ import threading
 
 import grpc
 
-from client import OPTIONS
 from differential.messages import METHODS, request_class
-from pki import grpc_channel
+from harness.client import OPTIONS
+from harness.pki import grpc_channel
 
 CALL_SECONDS = 20  # For a server that hangs, not for one that is slow.
 

@@ -8,9 +8,9 @@ import threading
 import time
 from collections.abc import Iterator
 
-from cluster import wait_for
 from disruption.deployment import Member
 from disruption.transports import REQUEST_SECONDS, CCore, Gateway, NoListener, RequestFailed, RoundRobin
+from harness.cluster import wait_for
 
 WRITE_INTERVAL = 0.5
 LEASE_SECONDS = 10

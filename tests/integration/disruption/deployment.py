@@ -8,11 +8,11 @@ import signal
 import tempfile
 import time
 
-from cluster import Cluster, Node, wait_for
 from disruption.network import inside
 from disruption.transports import Gateway, RequestFailed
-from pki import Authority, client_context
-from programs import run_program
+from harness.cluster import Cluster, Node, wait_for
+from harness.pki import Authority, client_context
+from harness.programs import run_program
 
 STEP_SECONDS = 60
 

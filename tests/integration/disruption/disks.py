@@ -5,8 +5,8 @@ import pathlib
 import subprocess
 from collections.abc import Iterator, Sequence
 
-from cluster import wait_for
 from disruption.deployment import Member
+from harness.cluster import wait_for
 
 
 def is_traced(member: Member) -> bool:

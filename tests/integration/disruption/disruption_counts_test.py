@@ -1,17 +1,18 @@
 """The disruption table counts and judges as docs/reference/disruption.md says. No server runs here."""
+# ctest: TIER ci SECONDS 30
 
-import pathlib
 import re
 import types
 import unittest
 
-import suite
 from disruption import monitoring, table
 from disruption.applications import Application
 from disruption.events import ROWS
 from disruption.journal import NO_LISTENER, Journal
 from disruption.table import Result
 from disruption.transports import TYPES, RequestFailed
+from harness import suite
+from harness.checkout import ROOT
 
 
 def journal_of(*records):
@@ -110,7 +111,7 @@ class GateTest(unittest.TestCase):
         self.assertEqual((failed, later), ({"burst": {"elections", "unfinished"}}, []))
 
     def test_the_manual_has_the_figures_and_the_description_of_every_row(self):
-        page = (pathlib.Path(__file__).resolve().parents[3] / "docs/reference/disruption.md").read_text()
+        page = (ROOT / "docs/reference/disruption.md").read_text()
         self.assertEqual(re.findall(r"^\| `([a-z][a-z-]+)`", page, re.MULTILINE), [*ROWS] * 2)
 
 

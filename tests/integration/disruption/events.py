@@ -10,9 +10,9 @@ import ssl
 import time
 import typing
 
-from cluster import wait_for
 from disruption.deployment import Deployment, Member
 from disruption.disks import slow_syncs
+from harness.cluster import wait_for
 
 if typing.TYPE_CHECKING:
     from disruption.trial import Trial

@@ -3,10 +3,11 @@
 import collections
 import json
 import operator
-import pathlib
 import re
 
-RULES = pathlib.Path(__file__).resolve().parents[3] / "deploy/prometheus-alerts.yml"
+from harness.checkout import ROOT
+
+RULES = ROOT / "deploy/prometheus-alerts.yml"
 COMPARISONS = {">": operator.gt, ">=": operator.ge, "==": operator.eq}
 EXPRESSION = re.compile(r"expr: (?:max by \(.*?\) \()?(increase\()?(\w+)\{job=~\S+ (>|>=|==) (\d+)\n")
 # cairn's text format, and that of etcd 3.4.

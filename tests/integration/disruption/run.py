@@ -21,7 +21,7 @@ sys.path.insert(0, str(INTEGRATION))
 
 from disruption import table  # noqa: E402
 from disruption.events import ROWS  # noqa: E402
-from suite import SKIPPED  # noqa: E402
+from harness.suite import SKIPPED  # noqa: E402
 
 ROOT = INTEGRATION.parents[1]
 ETCD_BIN = ROOT / "build/etcd-3.5/usr/bin"

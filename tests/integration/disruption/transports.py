@@ -8,8 +8,8 @@ import urllib3
 from google.protobuf import json_format
 
 from disruption.journal import NO_LISTENER
-from pki import grpc_channel
-from rpc import MESSAGES, METHODS
+from harness.pki import grpc_channel
+from harness.rpc import MESSAGES, METHODS
 
 REQUEST_SECONDS = 10
 ROUTES = {"Put": "kv/put", "Range": "kv/range", "Watch": "watch", "LeaseGrant": "lease/grant", "Lock": "lock/lock",

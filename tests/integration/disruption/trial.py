@@ -12,8 +12,6 @@ import threading
 import time
 import traceback
 
-import isolated
-from cluster import http_get
 from disruption import monitoring
 from disruption.applications import Clients, background
 from disruption.deployment import Deployment
@@ -21,6 +19,8 @@ from disruption.events import ROWS
 from disruption.journal import Journal
 from disruption.network import Network
 from disruption.table import Result
+from harness import isolated
+from harness.cluster import http_get
 
 SCRAPE_SECONDS = 3
 

@@ -11,13 +11,13 @@ import sys
 import time
 import unittest
 
-import suite
-from cluster import Node, http_get, wait_for
-from deploy_tools import CHART, HELMS, can_unshare
-from kubernetes_test import PROGRAMS, ApiServer
-from pki import TlsCluster
+from applications.kubernetes_test import PROGRAMS, ApiServer
+from harness import suite
+from harness.cluster import Node, http_get, wait_for
+from harness.deploy_tools import CHART, HELMS, can_unshare
+from harness.pki import TlsCluster
+from harness.programs import run, run_program
 from pod_runner import NODE_LABEL, PodRunner
-from programs import run, run_program
 
 TORTURE = pathlib.Path(os.environ["CAIRNCTL"]).with_name("cairn-torture")
 CONTROLLERS = "statefulset,job,garbagecollector,endpointslice,serviceaccount,pvc-protection,disruption"

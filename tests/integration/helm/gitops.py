@@ -5,9 +5,9 @@ import pathlib
 import shutil
 import tempfile
 
-from deploy_tools import CHART
-from manifests_test import yaml
-from programs import run
+from deploy.manifests_test import yaml
+from harness.deploy_tools import CHART
+from harness.programs import run
 
 
 def parent_chart(directory, values, *objects):

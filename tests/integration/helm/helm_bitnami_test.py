@@ -1,4 +1,5 @@
 """The values and commands of docs/from-etcd/bitnami.md, against etcd in a pod."""
+# ctest: TIER release SECONDS 120 NEEDS helm kubernetes python3-yaml etcd-3.5
 
 import functools
 import pathlib
@@ -8,13 +9,13 @@ import shutil
 import textwrap
 
 import chart_fixture
-import migration
-from deploy_tools import CHART
+from applications.kubernetes_test import PROGRAMS
+from deploy.manifests_test import yaml
 from gitops import parent_chart
-from kubernetes_test import PROGRAMS
-from manifests_test import yaml
-from package_test import ROOT
-from programs import run
+from harness import migration
+from harness.checkout import ROOT
+from harness.deploy_tools import CHART
+from harness.programs import run
 
 PAGE = (ROOT / "docs/from-etcd/bitnami.md").read_text()
 LABELS = {"app.kubernetes.io/name": "etcd", "app.kubernetes.io/instance": "shop"}

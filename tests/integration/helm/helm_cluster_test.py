@@ -1,4 +1,5 @@
 """The chart's resizes, upgrades and rollbacks, by helm and kubectl alone."""
+# ctest: TIER release SECONDS 340 NEEDS helm kubernetes python3-yaml
 
 import json
 import socket
@@ -6,9 +7,9 @@ import ssl
 
 import chart_fixture
 from chart_fixture import TORTURE
-from deploy_tools import HELMS
-from pki import HTTP2_PREFACE, Authority, client_context
-from programs import run
+from harness.deploy_tools import HELMS
+from harness.pki import HTTP2_PREFACE, Authority, client_context
+from harness.programs import run
 from recorded_load import RecordedLoad
 
 PASSWORD = " -p4ss:'\"$(POD) $$ `id` \\n*"

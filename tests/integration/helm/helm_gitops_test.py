@@ -1,12 +1,13 @@
 """The chart as a subchart, in Argo CD's order, and through `kubectl apply`."""
+# ctest: TIER release SECONDS 320 NEEDS helm kubernetes python3-yaml
 
 import threading
 import unittest.mock
 
 import chart_fixture
 from gitops import apply, parent_chart, render, sync
+from harness.programs import run
 from pod import Pod
-from programs import run
 
 LOGIN = "--user=root:secret"
 

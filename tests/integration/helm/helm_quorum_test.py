@@ -1,4 +1,5 @@
 """Drains, upgrades and rollbacks that could cost the quorum."""
+# ctest: TIER release SECONDS 180 NEEDS helm kubernetes python3-yaml
 
 import json
 

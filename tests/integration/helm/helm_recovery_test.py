@@ -1,14 +1,15 @@
 """The recovery procedures of docs/getting-started/kubernetes.md."""
+# ctest: TIER release SECONDS 460 NEEDS helm kubernetes python3-yaml
 
 import json
 import time
 
 import chart_fixture
-from cluster import Cluster, cairnd_from_environment, http_get
-from ctl import ctl
-from deploy_tools import HELMS
+from harness.cluster import Cluster, cairnd_from_environment, http_get
+from harness.ctl import ctl
+from harness.deploy_tools import HELMS
+from harness.programs import run
 from pod import now
-from programs import run
 
 REQUEST = "/var/lib/cairn/force-new-cluster"
 ARCHIVE = "--set=archive.url=file:///archive,archive.existingClaim=archive,archive.keySecret=archive"

@@ -1,17 +1,18 @@
 """A release of the last chart, with its programs, upgrades with its old values."""
+# ctest: TIER release SECONDS 300 NEEDS helm kubernetes python3-yaml last-release last-cairnctl
 
 import os
 import pathlib
 import sys
 
 import chart_fixture
-import suite
 from chart_fixture import TORTURE
-from deploy_tools import CHART, HELMS, released_chart
 from gitops import sync
-from programs import run
+from harness import suite
+from harness.checkout import RELEASES
+from harness.deploy_tools import CHART, HELMS, released_chart
+from harness.programs import run
 from recorded_load import RecordedLoad
-from version_test import RELEASES
 
 LAST = RELEASES[-1][0]
 

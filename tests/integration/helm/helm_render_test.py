@@ -1,4 +1,5 @@
 """What the chart renders and rejects without a cluster, with each installed major version of helm."""
+# ctest: TIER release SECONDS 100 NEEDS helm kubernetes python3-yaml
 
 import base64
 import pathlib
@@ -6,12 +7,12 @@ import shutil
 import tempfile
 import unittest
 
-import suite
-from deploy_tools import CHART, HELMS, expand, released_chart
+from harness import suite
+from harness.deploy_tools import CHART, HELMS, expand, released_chart
 from gitops import annotation, parent_chart
-from manifests_test import CONTAINER, DEPLOY, OBJECTS, yaml  # Skips this file without python3-yaml.
-from programs import run, run_program, succeeds
-from version_test import RELEASES
+from deploy.manifests_test import CONTAINER, DEPLOY, OBJECTS, yaml  # Skips this file without python3-yaml.
+from harness.programs import run, run_program, succeeds
+from harness.checkout import RELEASES
 
 OPEN = "tls.mode=none,allowOpenPorts=true"
 REJECTED = {

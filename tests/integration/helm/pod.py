@@ -9,8 +9,8 @@ import subprocess
 import threading
 import time
 
-from cluster import http_get
-from deploy_tools import expand
+from harness.cluster import http_get
+from harness.deploy_tools import expand
 
 # For a pod that names none, as on OpenShift.
 ASSIGNED_IDS = {"runAsUser": 1000650000, "runAsGroup": 0, "fsGroup": 1000650000}

@@ -7,7 +7,7 @@ import socket
 import struct
 import threading
 
-from programs import run
+from harness.programs import run
 
 GATEWAY = "10.244.0.1"
 

@@ -9,7 +9,7 @@ import time
 
 import grpc
 
-from rpc import Rpc
+from harness.rpc import Rpc
 
 CLIENTS = 3
 

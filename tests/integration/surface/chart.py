@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import yaml
 
-from programs import run
+from harness.programs import run
 
 KINDS = ("chart-value", "chart-object")
 # A set must not change once a release is recorded.

@@ -5,8 +5,8 @@ import json
 import shlex
 from collections.abc import Iterator
 
-from cluster import free_ports, wait_for
-from programs import run_program
+from harness.cluster import free_ports, wait_for
+from harness.programs import run_program
 from surface import member
 
 

@@ -6,7 +6,7 @@ A default is what --help says, which for some flags is a phrase.
 import pathlib
 import re
 
-from programs import run
+from harness.programs import run
 
 
 def page_of(root: pathlib.Path, name: str) -> str:

@@ -8,12 +8,11 @@ from collections.abc import Iterator
 
 import grpc
 
-from cluster import Cluster, Node, free_ports, http_get, wait_for
-from rpc import Rpc
+from harness.checkout import RELEASED_DATA, RELEASES
+from harness.cluster import Cluster, Node, free_ports, http_get, wait_for
+from harness.rpc import Rpc
 from surface import records, sources
-from version_test import RELEASES
 
-RELEASED_DATA = pathlib.Path(__file__).resolve().parents[1] / "released"
 SMALL = ["--cores=1", "--disk-reserve-bytes=0"]
 # The profiles that take seconds are left out.
 PAGES = ["/", "/version", "/metrics", "/health", "/livez", "/livez/serializable_read", "/readyz", "/readyz/data_corruption",

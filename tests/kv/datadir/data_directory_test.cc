@@ -107,7 +107,7 @@ TEST_F(DataDirectoryTest, AChangeOfClusterSurvivesACrashBetweenItsTwoFiles) {
   EXPECT_EQ(Read("log/identity"), Read("identity"));
 }
 
-// R55. tests/integration/durability_test.py has the directories that are complete.
+// R55. tests/integration/store/durability_test.py has the directories that are complete.
 TEST_F(DataDirectoryTest, AnInterruptedFirstStartIsRejectedForAnotherMemberOrCluster) {
   ASSERT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
   DataDirectory::Options other_member = DefaultOptions();

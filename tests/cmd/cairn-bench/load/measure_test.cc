@@ -3,10 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <thread>
 
-#include "jepsen/cluster/interrupt.h"
-#include "tests/eventually.h"
 #include "tests/kv/client/fake_cluster.h"
 
 namespace cairn::bench {
@@ -22,20 +19,6 @@ TEST(Measure, CountsResponsesWithinTheDuration) {
   EXPECT_GE(measurement->seconds, 0.1);
   const std::int64_t in_time = measurement->total.latencies.count() - measurement->stats.late();
   EXPECT_DOUBLE_EQ(measurement->PerSecond(), static_cast<double>(in_time) / measurement->seconds);
-}
-
-TEST(Measure, EndsSoonWhenInterrupted) {
-  const kv::client::testing::FakeCluster cluster(1);
-  std::thread hand([&cluster] {
-    EXPECT_TRUE(Eventually([&cluster] { return cluster.calls(0) >= 10; }));
-    jepsen::interrupted = true;
-  });
-  ProgressLine progress("");
-  const auto measurement =
-      Measure({.endpoints = cluster.endpoints(), .duration = std::chrono::hours(1)}, progress);
-  hand.join();
-  jepsen::interrupted = false;
-  EXPECT_TRUE(absl::IsCancelled(measurement.status())) << measurement.status();
 }
 
 }  // namespace

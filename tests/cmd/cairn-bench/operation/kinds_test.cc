@@ -99,7 +99,7 @@ TEST(Watch, EachClientOfEachThreadHasAKeyOfItsOwn) {
   EXPECT_EQ(cluster.KeysFrom("watched/").size(), 4U);
 }
 
-// The Kubernetes mix needs a real store: tests/integration/bench_kubernetes_test.py.
+// The Kubernetes mix needs a real store: tests/integration/applications/bench_kubernetes_test.py.
 std::vector<OperationKind> SimpleKinds() {
   std::vector<OperationKind> kinds(OperationKinds().begin(), OperationKinds().end());
   std::erase_if(kinds, [](const OperationKind& kind) { return kind.name == "kubernetes"; });

@@ -28,6 +28,6 @@ failed=0
 # want WORDS PATTERN: what the drawn page has to contain, as chromium writes it. The data are in it, too: words of theirs prove nothing.
 want() { grep -qE -- "$2" <<<"$page" || { echo "the page lacks $1: $2"; failed=1; }; }
 want "its headline" '<h1>put: '
-want "the curve" 'class="run run-0" d="M[^"]*L'
+want "the curve" 'class="run" d="M[^"]*L'
 want "its table" '>p99\.99</th>'
 exit $failed

@@ -7,7 +7,7 @@ import subprocess
 
 from bench import ETCDCTL, Running, clean_environment, leader_of, wait_for
 from checks import Checks, Context, contains, equal, matches, true
-from pki import client_files
+from harness.pki import client_files
 
 check = Checks()
 

@@ -9,7 +9,8 @@ from etcd3 import etcdrpc
 from bench import JoiningNode, wait_for
 from checks import contains, equal, matches, true
 from etcdctl_checks.client import check
-from pki import grpc_channel
+from harness.pki import grpc_channel
+
 
 # --- the cluster ---
 @check("member list names every member, its URLs, and that it is started")

@@ -12,7 +12,7 @@ import grpc
 
 from bench import leader_of, wait_for
 from checks import Checks, Context
-from pki import client_files
+from harness.pki import client_files
 from python_checks.recipes import Recipes
 
 check = Checks()

@@ -8,8 +8,9 @@ import etcd3
 
 from bench import JoiningNode, leader_of, wait_for
 from checks import equal, matches, true
-from pki import client_files, grpc_channel
+from harness.pki import client_files, grpc_channel
 from python_checks.client import Code, check, connect, refusal
+
 
 # --- the cluster ---
 @check("members are those that were started, with their URLs")

@@ -1,4 +1,4 @@
-// The client processes of tests/integration/recipes_faults_test.py: recipes_actor ENDPOINTS ROLE NAME.
+// The client processes of tests/integration/client/recipes_faults_test.py: recipes_actor ENDPOINTS ROLE NAME.
 // A consumer or worker named "killed" or "paused" signals itself while it holds its first batch or job.
 
 #include <csignal>

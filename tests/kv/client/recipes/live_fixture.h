@@ -14,7 +14,7 @@ namespace cairn::kv::client::recipes {
 
 using namespace std::chrono_literals;
 
-// A client of the server that tests/integration/recipes_test.py starts.
+// A client of the server that tests/integration/client/recipes_test.py starts.
 class LiveFixture : public testing::Test {
  protected:
   // Together these exceed the server's response limit of 32 MiB.
@@ -23,7 +23,7 @@ class LiveFixture : public testing::Test {
 
   static std::string EndpointList(const char* variable = "RECIPES_ENDPOINTS") {
     const char* const list = secure_getenv(variable);
-    CAIRN_ASSERT(list != nullptr, "run this through tests/integration/recipes_test.py");
+    CAIRN_ASSERT(list != nullptr, "run this through tests/integration/client/recipes_test.py");
     return list;
   }
   mvccpb::KeyValue Get(const std::string& key) {

@@ -1,6 +1,0 @@
-foreach(name IN ITEMS bitnami cluster gitops quorum recovery released render)
-  cairn_integration_test(helm_${name} LONG TIMEOUT 1800)
-  if(TARGET cairnd)
-    set_property(TEST integration.helm_${name} APPEND PROPERTY ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/..")
-  endif()
-endforeach()
