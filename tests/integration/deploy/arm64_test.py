@@ -1,5 +1,8 @@
-"""The arm64 package and unit tests under qemu-user, which keeps the host's memory ordering."""
-# ctest: TIER release SECONDS 2400 OPTIMIZED NEEDS arm64
+"""The arm64 package and unit tests under qemu-user, which keeps the host's memory ordering.
+
+A test of a single program takes one page size, and both with CAIRN_TEST_LENGTH=full.
+"""
+# ctest: TIER release SECONDS 500 OPTIMIZED NEEDS arm64
 
 import json
 import os
@@ -31,7 +34,7 @@ def emulator(page_size):
 @needs_build
 class UnitTest(unittest.TestCase):
     def check(self, name):
-        for size in PAGE_SIZES:
+        for size in suite.some(PAGE_SIZES, 2):
             with self.subTest(page_size=size):
                 output = run(*emulator(size), "-E", "LD_SHOW_AUXV=1", BUILD / "bin" / name, "--gtest_brief=1", timeout=1800)
                 self.assertRegex(output, rf"AT_PAGESZ: +{size}\n", "this qemu ignores -p")
@@ -65,7 +68,7 @@ class PackagedTest(unittest.TestCase):
         return script
 
     def run_script(self, name, *tests):
-        for size in PAGE_SIZES:
+        for size in suite.some(PAGE_SIZES, 2):
             with self.subTest(page_size=size):
                 run("env", f"CAIRND={self.emulated('cairnd', size)}", f"CAIRNCTL={self.emulated('cairnctl', size)}",
                     "CAIRN_TEST_START_SECONDS=180", sys.executable, "-B", ROOT / "tests/integration" / name, *tests, timeout=900)

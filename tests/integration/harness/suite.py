@@ -1,9 +1,12 @@
 """How every *_test.py here ends: with its tests, and an exit code that tells passed, failed and skipped apart."""
 
+import os
 import sys
 import unittest
+import zlib
 
 from harness.cluster import Cluster
+from harness.programs import run
 
 SKIPPED = 77  # SKIP_RETURN_CODE in cmake/CairnTiers.cmake.
 
@@ -43,6 +46,20 @@ def exit_code(result):
     return SKIPPED if result.skipped else 0
 
 
-def main():
-    """Runs the tests of the script. One that is skipped makes all of it count as skipped: such tests have a file of their own."""
-    sys.exit(exit_code(unittest.main(verbosity=2, testRunner=Runner, exit=False).result))
+def some(cases, one_in):
+    """The short form of a campaign: every `one_in`-th case, and at least one. Which ones depends on the commit, so that all
+    take turns and a failure repeats. CAIRN_TEST_LENGTH=full gives all cases."""
+    if one_in == 1 or os.environ.get("CAIRN_TEST_LENGTH") == "full":
+        return list(cases)
+    commit = run("git", "-C", os.path.dirname(__file__), "rev-parse", "HEAD", code=None)
+    return list(cases)[zlib.crc32(commit.encode()) % max(1, min(one_in, len(cases)))::one_in]
+
+
+def main(one_in=1):
+    """Runs the tests of the script, or some() of each class. One that is skipped makes all of it count as skipped: such tests
+    have a file of their own."""
+    class Loader(unittest.TestLoader):
+        def getTestCaseNames(self, case):
+            return some(super().getTestCaseNames(case), one_in)
+
+    sys.exit(exit_code(unittest.main(verbosity=2, testRunner=Runner, testLoader=Loader(), exit=False).result))

@@ -33,6 +33,13 @@ class SuiteTest(unittest.TestCase):
     def test_tests_that_pass_end_with_0(self):
         self.assertEqual(run_tests("pass", "pass").returncode, 0)
 
+    def test_a_short_form_takes_a_part_of_the_cases_and_never_none(self):
+        def counts(**variables):
+            script = "from harness.suite import some\nprint(len(some(range(12), 4)), len(some([1, 2], 8)))"
+            return run_program(sys.executable, "-c", script, **variables).stdout
+
+        self.assertEqual((counts(CAIRN_TEST_LENGTH=""), counts(CAIRN_TEST_LENGTH="full")), ("3 1\n", "12 2\n"))
+
     def test_one_that_is_skipped_ends_with_77(self):
         result = run_tests("pass", "self.skipTest('why')")
         self.assertEqual((result.returncode, result.stdout), (77, "skipped: why\n"))

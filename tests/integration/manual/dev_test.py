@@ -120,5 +120,42 @@ class DevTest(DevFixture):
         self.assertIn("three nodes without TLS", self.dev("up", "--regions", "--secure", check=False))
 
 
+class CheckoutTest(unittest.TestCase):
+    """./dev in a repository of its own, where the tools are scripts that do nothing."""
+
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-dev-")))
+        shutil.copy(ROOT / "dev", self.root)
+        (self.root / "tools").mkdir()
+        self.tools({"cmake": "echo cmake version 4.10.0", "c++": "echo 16.1.0", "ninja": "true", "dpkg-query": "echo installed"})
+
+    def tools(self, commands):
+        for name, command in commands.items():
+            (self.root / "tools" / name).write_text(f"#!/bin/sh\n{command}\n")
+            (self.root / "tools" / name).chmod(0o755)
+
+    def dev(self, *arguments, code):
+        return run_program(self.root / "dev", *arguments, code=code, CXX="", PATH=f"{self.root}/tools:{os.environ['PATH']}")
+
+    def test_an_old_tool_is_named_before_anything_else_happens(self):
+        self.tools({"dpkg-query": "touch asked"})
+        for tools, message in (({"c++": "echo 12.2.0"}, r"needs GCC 16 or later, but \S+/c\+\+ is version 12.2.0; docs/"),
+                               ({"cmake": "echo cmake version 3.25.1"}, r"needs CMake 4.4 or later, but \S+ is version 3.25.1")):
+            self.tools(tools)
+            for verb in ("up", "test", "build", "lint"):
+                done = self.dev(verb, code=1)
+                self.assertRegex(done.stdout + done.stderr, rf"\Adev: cairn {message}.*\n\Z")
+        self.assertFalse((self.root / "asked").exists())
+
+    def test_only_the_few_includers_of_an_edited_header_leave_their_groups(self):
+        files = {"inner.h": "", "outer.h": "inner.h", "direct.cc": "inner.h", "indirect.cc": "outer.h", "common.h": ""}
+        for name, included in (files | {f"other{number}.cc": "common.h" for number in range(13)}).items():
+            (self.root / name).write_text(f'#include "{included}"\n')
+        run("sh", "-ec", "git init -q; git add .; git -c user.name=test -c user.email=test@example.invalid commit -qm all; "
+                         "echo >> inner.h; echo >> common.h", cwd=self.root)
+        self.dev("build", code=0)
+        self.assertEqual((self.root / "build/release/edited.txt").read_text(), "direct.cc\nindirect.cc\n")
+
+
 if __name__ == "__main__":
     suite.main()

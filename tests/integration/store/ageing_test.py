@@ -1,11 +1,12 @@
 """A member's costs follow its data and not its age: over a year of hourly compactions, each of them levels off.
 
-AGEING_HOURS and AGEING_SEED choose another length and other requests.
+It runs one of the workloads, and all with CAIRN_TEST_LENGTH=full. AGEING_HOURS and AGEING_SEED choose another length
+and other requests.
 
 An hour lasts as long as its requests, so the member may serve several compactions at once. Only around the sampled hours does it
 get the time to finish, as in a real hour. With AGEING_SAMPLES equal to AGEING_HOURS it always does, which takes far longer.
 """
-# ctest: TIER release SECONDS 700
+# ctest: TIER release SECONDS 180
 
 import dataclasses
 import os
@@ -151,4 +152,4 @@ class AgeingTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    suite.main()
+    suite.main(one_in=4)

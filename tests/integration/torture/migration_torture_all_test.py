@@ -1,5 +1,8 @@
-"""Every fault of `cairn-torture migrate` at every step of both ways. Prints the step that each fault hit."""
-# ctest: TIER release SECONDS 1800
+"""Every fault of `cairn-torture migrate` at every step of both ways. Prints the step that each fault hit.
+
+It takes an eighth of the plans, and all of them with CAIRN_TEST_LENGTH=full.
+"""
+# ctest: TIER release SECONDS 350
 
 import concurrent.futures
 import unittest
@@ -16,7 +19,7 @@ CONCURRENT_RUNS = 2
 class MigrationTortureAllTest(unittest.TestCase):
     def all_pass(self, way, plans, *flags):
         with concurrent.futures.ThreadPoolExecutor(CONCURRENT_RUNS) as pool:
-            for plan, run in [(plan, pool.submit(passes, way, plan, *flags)) for plan in plans]:
+            for plan, run in [(plan, pool.submit(passes, way, plan, *flags)) for plan in suite.some(plans, 8)]:
                 with self.subTest(plan):
                     run.result()
 

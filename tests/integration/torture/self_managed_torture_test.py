@@ -1,5 +1,8 @@
-"""`cairn-torture run --self-managed`: the members repair the membership under load, and no history has an anomaly."""
-# ctest: TIER release SECONDS 950
+"""`cairn-torture run --self-managed`: the members repair the membership under load, and no history has an anomaly.
+
+It takes a third of the single faults, and all of them with CAIRN_TEST_LENGTH=full.
+"""
+# ctest: TIER release SECONDS 380
 
 import os
 import pathlib
@@ -33,19 +36,19 @@ class SelfManagedTortureTest(unittest.TestCase):
 
     def test_each_membership_fault(self):
         faults = ("wipe", "identity", "old-copy", "resize", "shrink", "return", "quorum", "duplicate", "secret")
-        for seed, fault in enumerate(faults):
+        for seed, fault in suite.some(list(enumerate(faults)), 3):
             with self.subTest(fault):
                 self.passes(f"managed-{fault}", f"--seed={seed}")
 
     def test_each_operator_fault(self):
         faults = ("late-mount", "overmount", "copy", "restore", "setting", "crash-loop", "remove", "replace", "force",
                   "mount-race", "unreachable", "move", "retire")
-        for seed, fault in enumerate(faults):
+        for seed, fault in suite.some(list(enumerate(faults)), 3):
             with self.subTest(fault):
                 self.passes(f"operator-{fault}", f"--seed={seed}")
 
     def test_degraded_members(self):
-        for fault in ("cpu", "evenly", "disk", "store"):
+        for fault in suite.some(("cpu", "evenly", "disk", "store"), 3):
             with self.subTest(fault):
                 self.passes(f"degraded-{fault}", "--seed=3")
 

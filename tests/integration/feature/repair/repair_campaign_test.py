@@ -1,5 +1,5 @@
 """Seeded damage to the files of real members under load. CAIRN_DAMAGES and CAIRN_SEED choose how many and which."""
-# ctest: TIER release SECONDS 480
+# ctest: TIER release SECONDS 120
 
 import collections
 import os
@@ -17,7 +17,7 @@ from harness import suite
 from harness.client import Client, Writers, prefix_end, wait_for_equal_hashes
 from harness.cluster import Cluster, cairnd_from_environment, wait_for
 
-DAMAGES = int(os.environ.get("CAIRN_DAMAGES", 200))
+DAMAGES = int(os.environ.get("CAIRN_DAMAGES", 50))
 FIRST_SEED = int(os.environ.get("CAIRN_SEED", 1))
 PER_CLUSTER = 10
 KINDS = ("flipped bit", "zeroed block", "truncated", "missing")
