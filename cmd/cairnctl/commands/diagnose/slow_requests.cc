@@ -23,7 +23,8 @@ constexpr Usage kSlowRequestsUsage = {
     .summary = "Lists the slowest recent requests and where their time went",
     .details =
         "Each member keeps its 20 slowest requests of the last ten minutes, of those that reached\n"
-        "--warning-unary-request-duration or --warning-apply-duration. With authentication, needs root.",
+        "--warning-unary-request-duration or --warning-apply-duration. With authentication, needs root\n"
+        "or the right on-call.",
     .examples =
         "cairnctl slow-requests --cluster\n"
         "cairnctl slow-requests -w json",

@@ -119,7 +119,7 @@ constexpr Usage kTopUsage = {
         "Shows requests, bytes, waiting time and watch lag of the last five to ten seconds, the heaviest "
         "first.\n"
         "One endpoint is enough. In a terminal it refreshes until Ctrl-C; otherwise, and with -w json, it\n"
-        "prints once. With authentication, needs root.",
+        "prints once. With authentication, needs root or the right on-call.",
     .examples =
         "cairnctl top\n"
         "cairnctl top --limit 50 -w json",

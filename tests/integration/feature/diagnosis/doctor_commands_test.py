@@ -11,7 +11,6 @@ from google.protobuf import text_format
 
 from feature.diagnosis.paste import problems_of
 from harness import suite
-from harness.checkout import ROOT
 from harness.cluster import free_ports
 from harness.ctl import CAIRNCTL
 from harness.procedures import blocks_by_heading
@@ -129,10 +128,11 @@ class DoctorCommandsTest(unittest.TestCase):
                     commands |= {(finding["check"], command) for command in commands_in(finding)}
             problems |= {f"{name}, {check}: {each}" for check, command in commands for each in problems_of(command, unit)}
         self.assertFalse(problems, "\n".join(sorted(problems)))
-        table = (ROOT / "docs/operating/monitoring.md").read_text().partition("| Subject | Checks |")[2].partition("\n\n")[0]
-        self.assertEqual(seen, set(re.findall(r"`([\w-]+)`", table)))
-        sources = "".join(file.read_text() for file in (ROOT / "kv/feature/diagnosis/checks").glob("*.cc"))
-        self.assertLessEqual(set(re.findall(r'\.check = "([\w-]+)"', sources)), seen)
+        self.assertEqual(seen, set(json.loads(run_program(CAIRNCTL, "doctor", "--list-checks", "-w", "json").stdout)))
+
+    def test_the_list_of_checks_is_no_verdict_on_stopping_a_member(self):
+        self.assertRegex(run_program(CAIRNCTL, "doctor", "--list-checks").stdout, r"\nno-quorum +There is no quorum")
+        self.assertIn("not both", run_program(CAIRNCTL, "doctor", "--list-checks", "--without", "n1", code=128).stderr)
 
     def test_in_a_pod_commands_do_not_name_its_own_loopback_address(self):
         self.response = reports("", (NOSPACE,))

@@ -1,4 +1,4 @@
-// The figures of docs/applications/recipes.md: recipes_bench ENDPOINTS [BACKLOG]. It leaves its keys behind.
+// The rates of the recipes: recipes_bench ENDPOINTS [BACKLOG]. It leaves its keys behind.
 
 #include <absl/strings/numbers.h>
 
