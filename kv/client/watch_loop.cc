@@ -166,7 +166,8 @@ void WatchLoop::Begin(Arrival arrival, Lock& lock) {
   WatchOptions watch = subscriber.options.watch;
   if (subscriber.listed.revision() > 0) watch.start_revision = subscriber.listed.revision() + 1;
   if (set_ == nullptr) set_ = std::make_unique<WatchSet>(endpoints_, std::nullopt);
-  subscriber.watch_id = set_->Add(std::move(watch), subscriber.listed);
+  subscriber.watch_id = set_->Add(std::move(watch), subscriber.listed,
+                                  subscriber.state.current_at.value_or(steady_clock::now()));
   watching_[*subscriber.watch_id] = std::move(arrival.subscriber);
 }
 

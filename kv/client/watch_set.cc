@@ -36,10 +36,11 @@ WatchSet::WatchSet(Endpoints& endpoints, std::optional<std::size_t> first)
         return pb::Watch::NewStub(channel)->PrepareAsyncWatch(context, queue);
       }) {}
 
-WatchSet::Id WatchSet::Add(WatchOptions options, const pb::ResponseHeader& listed) {
+WatchSet::Id WatchSet::Add(WatchOptions options, const pb::ResponseHeader& listed, SteadyTime asked) {
   WatchCursor cursor(options.start_revision);
   cursor.Observe(listed);
-  watches_.emplace(++last_id_, Watch{.options = std::move(options), .cursor = std::move(cursor)});
+  watches_.emplace(++last_id_,
+                   Watch{.options = std::move(options), .cursor = std::move(cursor), .valid_at = asked});
   to_create_.push_back(last_id_);
   return last_id_;
 }
@@ -87,7 +88,9 @@ void WatchSet::Write() {
     request.mutable_cancel_request()->set_watch_id(to_cancel_.front());
     to_cancel_.pop_front();
   } else if (!to_create_.empty() && may_create) {
-    request = CreateRequest(watches_.at(to_create_.front()));
+    Watch& watch = watches_.at(to_create_.front());
+    watch.created_at = std::chrono::steady_clock::now();
+    request = CreateRequest(watch);
     creating_.push_back(to_create_.front());
     to_create_.pop_front();
     stream_.Await(open_timeout_);
@@ -120,7 +123,7 @@ pb::WatchRequest WatchSet::CreateRequest(const Watch& watch) const {
 void WatchSet::ForgetStream() {
   to_create_.clear();
   for (auto& [id, watch] : watches_) {
-    if (std::exchange(watch.server_id, std::nullopt)) watch.heard_at = heard_at_;
+    if (std::exchange(watch.server_id, std::nullopt)) watch.valid_at = watch.created_at;
     watch.cursor.OnStreamStart();
     to_create_.push_back(id);
   }
@@ -137,7 +140,6 @@ void WatchSet::ForgetStream() {
 
 void WatchSet::OnResponse(pb::WatchResponse& response) {
   if (!std::exchange(has_response_, true)) ReadOrigin(response);
-  heard_at_ = std::chrono::steady_clock::now();
   if (response.canceled()) return OnCancelled(response);
   if (response.created()) return OnCreated(response);
   if (response.watch_id() == kAllWatches && response.events().empty()) return OnProgress(response);
@@ -177,7 +179,7 @@ void WatchSet::OnCreated(pb::WatchResponse& response) {
   by_server_id_[response.watch_id()] = id;
   if (absl::Status checked = CheckStore(watch, response.header()); !checked.ok()) {
     if (NeedsNewList(checked)) return End(id, std::move(checked));
-    watch.server_id.reset();  // Unconfirmed, so it keeps `heard_at` for the next stream.
+    watch.server_id.reset();  // Unconfirmed, so it keeps `valid_at` for the next stream.
     return Abandon(fmt::format("the node cannot confirm the watch's position: {}", MessageOf(checked)));
   }
   watch.cursor.OnCreated(response.header(), origin_);

@@ -45,8 +45,9 @@ class WatchSet {
   // Without `first`, it begins at the endpoint that responded last.
   WatchSet(Endpoints& endpoints, std::optional<std::size_t> first);
 
-  // `listed` is the header of the read that the watch continues, if there was one.
-  Id Add(WatchOptions options, const pb::ResponseHeader& listed = {});
+  // `listed` is the header of the read that the watch continues, if there was one, and `asked` its start.
+  Id Add(WatchOptions options, const pb::ResponseHeader& listed = {},
+         SteadyTime asked = std::chrono::steady_clock::now());
   // Updates that are queued may still name it.
   void Remove(Id id);
   // Asks for a progress notification to every watch. The request is lost if the stream breaks.
@@ -77,7 +78,10 @@ class WatchSet {
   struct Watch {
     WatchOptions options;
     WatchCursor cursor;
-    SteadyTime heard_at = std::chrono::steady_clock::now();  // From the cluster, before the present stream.
+    // All that the watch has seen is from a cluster that was running at this time or later. It is the time of
+    // a request, because a response may be read long after it was sent, as in a process that was paused.
+    SteadyTime valid_at;
+    SteadyTime created_at = {};                  // When the present stream's request for it was written.
     std::optional<std::int64_t> server_id = {};  // Set while it is confirmed on the present stream.
     bool has_logged_in_again = false;            // Since its last confirmation.
   };
@@ -91,7 +95,7 @@ class WatchSet {
   // Returns OtherStore() if the store cannot continue the watch, or the error of a read that would have told.
   absl::Status CheckStore(const Watch& watch, const pb::ResponseHeader& header);
   absl::StatusOr<pb::RangeResponse> Read(const pb::RangeRequest& request);
-  [[nodiscard]] bool FollowsRestart(const Watch& watch) const { return watch.heard_at < member_started_; }
+  [[nodiscard]] bool FollowsRestart(const Watch& watch) const { return watch.valid_at < member_started_; }
   void OnProgress(const pb::WatchResponse& response);
   void OnCancelled(const pb::WatchResponse& response);
   void Deliver(Id id, pb::WatchResponse response);
@@ -120,8 +124,7 @@ class WatchSet {
   WatchCursor::Origin origin_;  // Not null if the server is cairn's.
   std::uint64_t member_id_ = 0;
   SteadyTime member_started_ = SteadyTime::min();  // No earlier than the truth. Unknown with etcd.
-  SteadyTime heard_at_;
-  std::optional<std::int64_t> read_revision_;  // Of a linearizable read since the stream has opened.
+  std::optional<std::int64_t> read_revision_;      // Of a linearizable read since the stream has opened.
 };
 
 }  // namespace cairn::kv::client

@@ -121,6 +121,9 @@ class ClientPageTest(unittest.TestCase):
         self.assert_mode_arrives(nodes, "first")
         for puts, mode in ((2, "compacted"), (12, "copy"), (24, "new")):
             self.processes["cache"].send_signal(signal.SIGSTOP)
+            # It reads this event only after the restart, which must not pass for a sign of life from that time.
+            self.at(nodes, "put", "config/mode", "unread")
+            self.cluster.wait_ready()
             for node in nodes:
                 node.kill()
             for node in nodes:
