@@ -16,7 +16,8 @@ class ReleaseCheckTest(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-it-")))
         (self.root / "build/release").mkdir(parents=True)
         (self.root / ".ci").mkdir()
-        shutil.copy(ROOT / ".ci/release", self.root / ".ci")
+        for name in ("release", "idle"):
+            shutil.copy(ROOT / ".ci" / name, self.root / ".ci")
         self.script("dev", "true")
         self.script(".ci/other-builds", "sleep 0.3; touch built")
         run("git", "init", "-q", self.root)
@@ -29,7 +30,8 @@ class ReleaseCheckTest(unittest.TestCase):
     def tests(self, properties="", **commands):
         (self.root / "build/release/CTestTestfile.cmake").write_text("".join(
             f'add_test({name} sh -c [[cd "{self.root}" && echo {name} >> ran && {command}]])\n'
-            f"set_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77)\n" for name, command in commands.items()) + properties)
+            f"set_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77 LABELS release)\n"
+            for name, command in commands.items()) + properties)
 
     def check(self, *arguments, code):
         """The tests that ran, and the output."""
@@ -61,9 +63,9 @@ class ReleaseCheckTest(unittest.TestCase):
         self.script("dev", "true # edited")
         self.assertEqual(self.check(code=0)[0], ["good"])
 
-    def test_a_test_waits_for_its_build_and_a_disabled_one_is_no_failure(self):
-        self.tests("set_tests_properties(late PROPERTIES LABELS other-build)\nset_tests_properties(off PROPERTIES DISABLED ON)\n",
-                   late="test -e built", off="false")
+    def test_a_test_waits_for_its_build_and_other_tiers_are_left_out(self):
+        self.tests('set_tests_properties(late PROPERTIES LABELS "release;other-build")\nadd_test(other false)\n',
+                   late="test -e built")
         self.assertEqual(self.check(code=0)[0], ["late"])
 
     def test_a_build_without_tests_does_not_pass(self):
