@@ -1,5 +1,6 @@
 #include "jepsen/workload/space_client.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 #include <absl/strings/strip.h>
@@ -57,6 +58,13 @@ std::string WithoutQuotes(const std::string& word) {
   return quoted ? word.substr(1, word.size() - 2) : word;
 }
 
+// What follows the program and its endpoints. Empty if the command is not one of cairnctl.
+absl::string_view ArgumentsOf(absl::string_view command) {
+  if (!absl::ConsumePrefix(&command, "cairnctl ")) return "";
+  if (absl::StartsWith(command, "--endpoints=")) command.remove_prefix(command.find(' ') + 1);
+  return command;
+}
+
 // Returns nullopt if the command is malformed, or deletes anything outside `asked`.
 std::optional<SpaceAdvice> ParseSpaceAdvice(std::string_view message, const KeySpan& asked) {
   const std::vector<std::string> parts = absl::StrSplit(std::string(message), '`');
@@ -66,15 +74,15 @@ std::optional<SpaceAdvice> ParseSpaceAdvice(std::string_view message, const KeyS
   const std::vector<std::string> commands = absl::StrSplit(parts[1], " && ");
   if (commands.size() > 2) return std::nullopt;
   if (commands.size() == 2) {
-    absl::string_view rest = commands.front();
-    if (!absl::ConsumePrefix(&rest, "cairnctl del --limit=")) return std::nullopt;
+    absl::string_view rest = ArgumentsOf(commands.front());
+    if (!absl::ConsumePrefix(&rest, "del --limit=")) return std::nullopt;
     const std::vector<std::string> words = absl::StrSplit(std::string(rest), ' ');
     if (!absl::SimpleAtoi(words.front(), &advice.keys) || advice.keys <= 0) return std::nullopt;
     const bool names_span = words.size() == 4 && words[1] == "--" && WithoutQuotes(words[2]) == asked.begin &&
                             WithoutQuotes(words[3]) == asked.end;
     if (!names_span && !words.back().starts_with("--lease=")) return std::nullopt;
   }
-  if (commands.back() != "cairnctl compaction --physical --latest") return std::nullopt;
+  if (ArgumentsOf(commands.back()) != "compaction --physical --latest") return std::nullopt;
   advice.compacts = true;
   return advice;
 }
