@@ -27,7 +27,7 @@ class ReleaseCheckTest(unittest.TestCase):
         (self.root / name).write_text(f"#!/bin/sh\n{command}\n")
         (self.root / name).chmod(0o755)
 
-    def tests(self, properties="", **commands):
+    def register(self, properties="", **commands):
         (self.root / "build/release/CTestTestfile.cmake").write_text("".join(
             f'add_test({name} sh -c [[cd "{self.root}" && echo {name} >> ran && {command}]])\n'
             f"set_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77 LABELS release)\n"
@@ -41,7 +41,7 @@ class ReleaseCheckTest(unittest.TestCase):
         return sorted(ran.read_text().split()), output
 
     def test_it_resumes_with_the_tests_that_failed_or_were_skipped(self):
-        self.tests(good="true", bad="test -e mended", absent="test -e mended || exit 77")
+        self.register(good="true", bad="test -e mended", absent="test -e mended || exit 77")
         ran, output = self.check(code=1)
         self.assertEqual(ran, ["absent", "bad", "good"])
         self.assertTrue(output.endswith("\n  bad\n  absent\n\n1 passed, 2 failed, 0 skipped\n"), output)
@@ -51,25 +51,25 @@ class ReleaseCheckTest(unittest.TestCase):
 
     def test_an_interruption_keeps_the_results_so_far(self):
         saved = "until grep -q first build/release-check/*.passed\ndo sleep 0.05\ndone"
-        self.tests(first="true", second=f"{saved}\ntest -e mended || kill -KILL -$(ps -o sid= $$ | tr -d ' ')")
+        self.register(first="true", second=f"{saved}\ntest -e mended || kill -KILL -$(ps -o sid= $$ | tr -d ' ')")
         self.check(code=-9)
         (self.root / "mended").touch()
         self.assertEqual(self.check(code=0)[0], ["second"])
 
     def test_results_of_other_sources_do_not_count(self):
-        self.tests(good="true")
+        self.register(good="true")
         self.check(code=0)
         self.assertEqual(self.check("--again", code=0)[0], ["good"])
         self.script("dev", "true # edited")
         self.assertEqual(self.check(code=0)[0], ["good"])
 
     def test_a_test_waits_for_its_build_and_other_tiers_are_left_out(self):
-        self.tests('set_tests_properties(late PROPERTIES LABELS "release;other-build")\nadd_test(other false)\n',
+        self.register('set_tests_properties(late PROPERTIES LABELS "release;other-build")\nadd_test(other false)\n',
                    late="test -e built")
         self.assertEqual(self.check(code=0)[0], ["late"])
 
     def test_a_build_without_tests_does_not_pass(self):
-        self.tests()
+        self.register()
         self.check(code=1)
 
 

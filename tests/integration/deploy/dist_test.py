@@ -1,7 +1,8 @@
 """The results of `./dev package`: checked by others' tools, and used in a minimal Debian root."""
-# ctest: TIER release SECONDS 440 OPTIMIZED NEEDS containers deploy-tools helm
+# ctest: TIER release SECONDS 440 OPTIMIZED NEEDS containers deploy-tools helm old-glibc
 
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -13,7 +14,7 @@ from deploy import podman
 from deploy.tarball_test import GLIBC
 from harness import suite
 from harness.checkout import ROOT
-from harness.cluster import wait_for
+from harness.cluster import Cluster, wait_for
 from harness.deploy_tools import CHART, HELMS, TOOLS, bootstrap, can_unshare, package
 from harness.programs import run, run_program, succeeds
 
@@ -96,6 +97,26 @@ class DistTest(unittest.TestCase):
     def test_the_tarball_brings_no_part_of_glibc(self):
         names = {pathlib.Path(path).name for path in run("tar", "-tf", self.tarball).splitlines()}
         self.assertEqual(names & {*GLIBC, "libstdc++.so.6"}, {"libstdc++.so.6"})
+
+    @unittest.skipUnless("OLD_GLIBC_BIN" in os.environ, "OLD_GLIBC_BIN is not set")
+    def test_the_tarball_runs_on_the_oldest_glibc_that_its_readme_names(self):
+        prefix, old = self.work / "tarball", pathlib.Path(os.environ["OLD_GLIBC_BIN"]).parent.resolve()
+        prefix.mkdir()
+        run("tar", "-C", prefix, "--strip-components=1", "-xf", self.tarball)
+        glibc, = old.glob("*/sysroot/lib64")
+        loader = [*map(str, glibc.glob("ld-linux-*.so.?")), "--inhibit-cache", "--library-path", f"{glibc}:{old / 'lib'}"]
+        named = re.findall(r" GLIBC_2\.(\d+)", (prefix / "share/doc/cairn/README").read_text())
+        self.assertIn(f" version 2.{max(map(int, named))}.\n", run(loader[0], "--version"), "change the version in .ci/with")
+        for program in PROGRAMS:
+            run(*loader, prefix / "bin" / program, "--version")
+        cluster = Cluster(prefix / "bin/cairnd")
+        for node in cluster.nodes:
+            node.wrapper = loader
+        with cluster:
+            ctl = [*loader, prefix / "bin/cairnctl", "--endpoints", cluster.endpoints, "--command-timeout=30s"]
+            self.assertEqual(run(*ctl, "put", "k", "v") + run(*ctl, "get", "k"), "OK\nk\nv\n")
+            loaded = re.findall(r"/\S+\.so\S*", pathlib.Path(f"/proc/{node.process.pid}/maps").read_text())
+            self.assertEqual({path for path in loaded if not path.startswith((str(prefix), str(old)))}, set())
 
     def test_sbom_and_notices_name_what_is_linked(self):
         components = {each["name"]: each for each in json.loads((self.dist / "sbom.cdx.json").read_text())["components"]}

@@ -12,7 +12,7 @@ from harness.pki import HTTP2_PREFACE, Authority, client_context
 from harness.programs import run
 from recorded_load import RecordedLoad
 
-PASSWORD = " -p4ss:'\"$(POD) $$ `id` \\n*"
+PASSWORD = "-p4ss:'\"$(POD) $$ `id` \\n*"
 
 
 class ClusterTest(chart_fixture.ChartTest):
