@@ -185,6 +185,7 @@ bool NodeStorage::MeasureSpace() {
       {.bytes = sizes.on_disk + sizes.unwritten, .unwritten = sizes.unwritten, .table_bytes = table_bytes_});
   measurement.price_of_all = sizes.price_of_all;
   measurement.voters = database_->members()->config.voters;
+  measurement.awaits_snapshot = !rejected_snapshot().empty();
   space_account_->Step(std::move(measurement));
   return low;
 }

@@ -63,11 +63,14 @@ void SpaceAccount::OnReport(const DiskReport& report) {
 //
 // A report is inaccurate once a figure has moved by an eighth of the spendable bytes. After a report of
 // 3000 MB, a fall to 2900 MB is not reported, and one to 2500 MB is.
+//
+// A member that awaits a snapshot reports no space, so that ClusterSpendable() leaves it out. It will apply
+// none of the new entries, and its figure could forbid the very deletions after which the snapshot would fit.
 std::optional<DiskReport> SpaceAccount::DueReport(bool listed_as_low) const {
   const absl::MutexLock lock(&mu_);
   const DiskReport now{.member = self_,
                        .low = own_.low,
-                       .spendable = own_.spendable,
+                       .spendable = own_.awaits_snapshot ? 0 : own_.spendable,
                        .claimed = deletions_,
                        .store_bytes = own_.store_bytes};
   bool is_wanted = now.low || IsTight(now.spendable);

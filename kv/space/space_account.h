@@ -31,6 +31,7 @@ class SpaceAccount {
     std::uint64_t store_bytes = 0;   // With what applied entries have yet to write.
     std::uint64_t price_of_all = 0;  // As in Reader::Sizes.
     std::vector<raft::NodeId> voters = {};
+    bool awaits_snapshot = false;  // It needs one, and has rejected it for lack of space.
   };
 
   // The bytes of one request. They count until the claim is destroyed and the disk has been measured again.

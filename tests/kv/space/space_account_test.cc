@@ -56,6 +56,20 @@ TEST_F(SpaceAccountTest, OnlyAMemberFarBelowTheMajorityIsLeftOut) {
   EXPECT_EQ(account_.deletion_budget(), 10 * kMegabyte);
 }
 
+TEST_F(SpaceAccountTest, AMemberThatAwaitsASnapshotLimitsNoDeletion) {
+  SpaceAccount behind(raft::NodeId{2});
+  SpaceAccount::Measurement measurement = OfThreeVoters(60 * kMegabyte);
+  account_.Step(OfThreeVoters(100 * kMegabyte));
+  for (const bool awaits : {true, false}) {
+    measurement.awaits_snapshot = awaits;
+    behind.Step(measurement);
+    const DiskReport report = behind.DueReport(/*listed_as_low=*/false).value();
+    behind.OnReport(report);
+    account_.OnReport(report);
+    EXPECT_EQ(account_.deletion_budget(), (awaits ? 100 : 60) * kMegabyte);
+  }
+}
+
 TEST_F(SpaceAccountTest, AMemberWithSpaceReportsOnceAnotherLacksIt) {
   account_.Step(OfThreeVoters(3000 * kMegabyte));
   Hear(2, 10);
