@@ -30,11 +30,15 @@ struct Connection {
       const std::stop_callback cancel(stop, [&] { context.TryCancel(); });
       return client::RejectEmpty((stub.*method)(&context, request, &response), response);
     };
+    absl::Status failure = absl::UnavailableError(url() + " now leads to another member");
     for (int tries = 0; tries < (balanced ? kMaxProxyTries : 1); ++tries) {
-      CAIRN_RETURN_IF_ERROR(etcd->caller().Converse<Stub>(client::CallKind::kRead, call, 0, attempt));
-      if (!member || response.header().member_id() == *member) return response;
+      absl::Status status = etcd->caller().Converse<Stub>(client::CallKind::kRead, call, 0, attempt);
+      if (status.ok() && (!member || response.header().member_id() == *member)) return response;
+      // An error names no member, and another one may lack a revision that the wanted one has.
+      if (!status.ok() && !absl::IsOutOfRange(status)) return status;
+      if (!status.ok()) failure = std::move(status);
     }
-    return absl::UnavailableError(url() + " now leads to another member");
+    return failure;
   }
 
   [[nodiscard]] const std::string& url() const { return etcd->endpoints().name(0); }

@@ -81,7 +81,8 @@ class Setups(unittest.TestCase):
         with lost_on(etcd, follower(etcd)) as rpc:
             rpc.Put(key=b"lost")
         wait_for_all()
-        self.assertIn('"lost" is missing', check(front, code=6)["problems"]["members-differ"])
+        for _ in range(5):  # The proxy may send a read to the member that lacks its revision.
+            self.assertIn('"lost" is missing', check(front, code=6)["problems"]["members-differ"])
 
     def test_tls_and_auth(self):
         etcd = self.enterContext(TlsCluster(binary=ETCD))
