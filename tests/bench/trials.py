@@ -14,7 +14,7 @@ TRIALS = {trial.name: trial for trial in (
     Trial("peak", load_trials.peak, rounds=4, seconds=140),
     Trial("failover", recovery_trials.failover, rounds=1, seconds=150),
     Trial("memory", size_trials.memory, rounds=1, seconds=90),
-    Trial("one-caller", load_trials.one_caller, rounds=1, seconds=200, cairn_only=True),
+    Trial("one-caller", load_trials.one_caller, rounds=1, seconds=360, cairn_only=True),
     Trial("sustained", load_trials.sustained, rounds=1, seconds=190),
     Trial("disks", load_trials.disks, rounds=1, seconds=200),
     Trial("requests", load_trials.requests, rounds=3, seconds=70),

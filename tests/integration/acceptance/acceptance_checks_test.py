@@ -1,5 +1,5 @@
 """What the counts rest on: each way in which a check can end is told from the others, and in the exit code."""
-# ctest: TIER default SECONDS 5
+# ctest: TIER default SECONDS 10
 
 import contextlib
 import io

@@ -1,5 +1,5 @@
 """What stock clients see while a member has no leader, is a learner, or restarts."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import signal
 import unittest

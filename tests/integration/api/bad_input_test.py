@@ -1,5 +1,5 @@
 """Nothing that arrives on a port stops a node: odd requests get etcd's refusal, garbage gets a closed connection."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import random
 import socket

@@ -1,5 +1,5 @@
 """Flags of etcd whose effect a client sees."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import socket
 import struct

@@ -1,5 +1,5 @@
 """The client port serves gRPC, JSON over both HTTP versions, and WebSocket with the same limits, identity and audit."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import gzip
 import http.client

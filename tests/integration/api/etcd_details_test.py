@@ -1,5 +1,5 @@
 """Small results that etcd's clients and dashboards rely on: Hash, the order of size checks, and request durations."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import re
 import unittest

@@ -1,5 +1,5 @@
 """JSON as scripts write it, and JSON that is nested too deeply."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import base64
 import http.client

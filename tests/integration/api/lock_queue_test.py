@@ -1,5 +1,5 @@
 """A lock with more waiters than a member scans is still granted in order, to one at a time."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import random
 import unittest

@@ -1,5 +1,5 @@
 """Every kind of response names the leader in its header, and the member reports the etcd version that clients need."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import unittest

@@ -2,7 +2,7 @@
 
 By default a part of it, for every day. CAIRN_INCREMENTS=1000000 makes a million over 50 changes of leader and 3 snapshots.
 """
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import os
 import signal

@@ -1,5 +1,5 @@
 """The JSON gateway over WebSocket, with python3-websocket. LikeEtcdTest also passes with etcd 3.5 as CAIRND."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import base64
 import json

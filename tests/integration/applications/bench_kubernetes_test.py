@@ -1,5 +1,5 @@
 """`cairn-bench kubernetes` does to a store what its README says."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import json
 import pathlib

@@ -1,5 +1,5 @@
 """--audit-prefix on every route to a key. login_test.py has the records of administration."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import base64
 import http.client

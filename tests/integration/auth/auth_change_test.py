@@ -1,6 +1,6 @@
 """etcd's Go client keeps its watch and its lease through every auth change that leaves it entitled, and through no other."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 10
+# ctest: VARIANT etcd35 TIER release SECONDS 10 NEEDS etcd-3.5
 
 import subprocess
 import unittest

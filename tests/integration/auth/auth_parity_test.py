@@ -1,6 +1,6 @@
 """Users can do on cairn what they can do on a real etcd, and no more: after a migration in either direction, and with JWTs."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 10
+# ctest: VARIANT etcd35 TIER release SECONDS 10 NEEDS etcd-3.5
 
 import base64
 import json

@@ -1,5 +1,5 @@
 """An environment variable that asks for authentication is honoured or refused."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import os
 import unittest.mock

@@ -1,5 +1,5 @@
 """Tokens, certificates, the audit log, and users through restarts and backups."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 50
 
 import base64
 import contextlib

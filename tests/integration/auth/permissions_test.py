@@ -1,5 +1,5 @@
 """What a user may do, through every RPC that reaches keys."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import base64
 import hashlib

@@ -1,5 +1,5 @@
 """Logins, users and roles with cairnctl and cairn-bench; and cairnctl through etcd's gRPC proxy."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import itertools
 import json

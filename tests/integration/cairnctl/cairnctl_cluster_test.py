@@ -1,5 +1,5 @@
 """`cairnctl cluster`, on ports and in a directory of its own. dev_test.py covers --secure and --regions."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import concurrent.futures
 import json

@@ -1,5 +1,5 @@
 """`lock` and `elect`: the wait, and the command with its input, terminal, signals and descendants."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import contextlib
 import json

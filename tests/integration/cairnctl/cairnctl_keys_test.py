@@ -1,5 +1,5 @@
 """ls, readable values, conditional puts and edit, in a pipe and on a terminal, against cairn and etcd."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import collections
 import hashlib

@@ -1,5 +1,5 @@
 """How cairnctl finds its cluster, and how a user finds commands and keys: contexts, help, suggestions and completion."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import re
 

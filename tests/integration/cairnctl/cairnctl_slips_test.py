@@ -2,7 +2,7 @@
 
 CAIRN_SEED chooses the lines, and CAIRN_SLIPS how many there are for each command.
 """
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 70
 
 import os
 import random

@@ -1,5 +1,5 @@
 """The real cairnctl against cairnd: watches, leases and locks that survive the death of a node, and every command once with its exit code."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 70
 
 import base64
 import json

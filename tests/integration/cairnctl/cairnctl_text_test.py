@@ -1,5 +1,5 @@
 """What cairnctl makes of odd names, and whether its errors name the cause."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import os

@@ -1,5 +1,5 @@
 """How much of its timeout cairnctl gives a write after a slow commit has opened its session."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import concurrent.futures
 import time

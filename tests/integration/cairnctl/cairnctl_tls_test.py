@@ -1,5 +1,5 @@
 """cairnctl and cairn-bench against clusters with mutual TLS, on certificates from `cairnctl cert init`."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import os

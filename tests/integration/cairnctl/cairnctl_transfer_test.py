@@ -1,5 +1,5 @@
 """export and import, against cairn and etcd."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import collections
 import json

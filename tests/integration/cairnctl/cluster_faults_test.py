@@ -1,5 +1,5 @@
 """`cairnctl cluster run`, and the faults by hand, as an ordinary user and from a directory of that user's."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 60
 
 import concurrent.futures
 import json

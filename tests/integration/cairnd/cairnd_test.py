@@ -1,5 +1,5 @@
 """The server as a program: how it refuses to start, what it says, how it stops."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import os
 import re

@@ -1,5 +1,5 @@
 """--discovery-srv in server and client, beside etcd and etcdctl, with the test's own name server."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import json
 import socket

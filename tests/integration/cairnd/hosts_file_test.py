@@ -1,5 +1,5 @@
 """Names in /etc/hosts work while DNS is down or silent. Runs in network and mount namespaces of its own, with loopback only."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import os
 import pathlib

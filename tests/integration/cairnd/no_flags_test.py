@@ -1,5 +1,5 @@
 """cairnd without a flag, on the ports that it takes then; skipped where somebody else has them."""
-# ctest: TIER default SECONDS 30 ALONE
+# ctest: TIER default SECONDS 10 ALONE
 
 import contextlib
 import os

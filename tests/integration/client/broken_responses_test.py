@@ -1,5 +1,5 @@
 """Responses that are empty, cut off or doubled neither crash a caller nor pass for a success."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 60
 
 import concurrent.futures
 import contextlib

@@ -1,5 +1,5 @@
 """`cmake --install`, and the program of docs/applications/client.md, built outside the tree as that page says, and run."""
-# ctest: TIER ci SECONDS 30 OPTIMIZED
+# ctest: TIER ci SECONDS 10 OPTIMIZED
 
 import os
 import pathlib

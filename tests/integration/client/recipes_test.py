@@ -1,5 +1,5 @@
 """Runs tests/kv/client/recipes against a real member, and the examples of docs/applications/recipes.md against three."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import concurrent.futures
 import contextlib

@@ -1,5 +1,5 @@
 """Which libraries the tarball carries, and what it says that the host must provide. dist_test.py runs a whole tarball."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import pathlib
 import re

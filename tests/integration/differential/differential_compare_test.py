@@ -1,5 +1,5 @@
 """That the comparison can fail: whatever one of two servers says differently is reported. No server is needed."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import pathlib
 import sys

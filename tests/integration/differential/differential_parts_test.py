@@ -1,5 +1,5 @@
 """The parts that are not the comparison: what is excused, the search for a shorter sequence, the generator. No server is needed."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import contextlib
 import pathlib

@@ -1,5 +1,5 @@
 """cairnd and Debian's etcd answer the same random requests with the same answers: from one seed always, and from a new one each time."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import pathlib
 import random

@@ -1,5 +1,5 @@
 """The disruption table counts and judges as docs/reference/disruption.md says. No server runs here."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import re
 import types

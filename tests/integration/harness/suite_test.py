@@ -1,5 +1,5 @@
 """What the other tests rest on: a skip and a failure show in the exit code, a failure in what nodes logged, and no process is left."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import pathlib
 import socket

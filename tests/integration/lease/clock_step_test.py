@@ -3,7 +3,7 @@
 No test may set the machine's clock. Instead the processes read a time that is an hour ahead of the kernel's. For a wait with
 a wall-clock deadline, that is the same as a step back of an hour just after it began.
 """
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import signal
 import unittest

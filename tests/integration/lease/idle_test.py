@@ -1,5 +1,5 @@
 """An idle cluster with a distant lease deadline writes few entries, and still reports the lease's time."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import json
 import time

@@ -1,5 +1,5 @@
 """Memory stays bounded: a watcher that never reads beside a writer at full speed, and ranges larger than fits."""
-# ctest: TIER release SECONDS 200
+# ctest: TIER release SECONDS 200 ALONE
 
 import os
 import resource

@@ -1,5 +1,5 @@
 """The commands in README.md and in the tour, run as they stand there, against a cluster of the test's own."""
-# ctest: TIER default SECONDS 30 OPTIMIZED ALONE
+# ctest: TIER default SECONDS 80 OPTIMIZED ALONE
 
 import os
 import re

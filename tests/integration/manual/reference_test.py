@@ -1,5 +1,5 @@
 """The pages in docs/reference match the programs' --help and /metrics."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import os
 import re

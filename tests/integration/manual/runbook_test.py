@@ -2,7 +2,7 @@
 
 runbook_variants_test.py has the other two combinations of TLS and --self-managed.
 """
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 130
 
 from harness import hosts
 from harness.procedures import Procedures

@@ -1,5 +1,5 @@
 """Programs, manifests and the manual agree with the release number in the top CMakeLists.txt."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import os
 import re

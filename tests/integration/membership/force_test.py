@@ -1,5 +1,5 @@
 """--force-new-cluster acts once, needs data, and raises the revision."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import json
 import shutil

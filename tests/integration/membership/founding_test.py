@@ -1,5 +1,5 @@
 """The flags with which members set up their cluster: root's password, a restore, a deadline and a larger size."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 70
 
 import concurrent.futures
 import json

@@ -1,5 +1,5 @@
 """Leadership moves to the running member with the highest --leader-priority."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import unittest
 

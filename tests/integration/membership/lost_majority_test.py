@@ -1,5 +1,5 @@
 """Faults beyond a minority: all members crash, or a majority starts on empty or older disks."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 170
 
 import os
 import shutil

@@ -1,5 +1,5 @@
 """Members come and go while the cluster is used: under load, as learners, for good, and in the place of one that lost its disk."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 50
 
 import contextlib
 import json

@@ -1,5 +1,5 @@
 """What members do by themselves makes no mistake of an operator worse: copies, removals, wrong settings."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 150
 
 import secrets
 import shutil

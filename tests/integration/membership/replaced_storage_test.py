@@ -1,5 +1,5 @@
 """A member's directories are mounted over, moved aside or deleted while its process runs."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 90
 
 import pathlib
 import shutil

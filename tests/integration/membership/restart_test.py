@@ -1,5 +1,5 @@
 """Starts on existing data: with other flags, with --force-new-cluster, and after running out of descriptors."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import contextlib
 import shutil

@@ -1,5 +1,5 @@
 """Only a process with a peer certificate for its address, or with the join secret, joins a self-managed cluster."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import unittest
 

@@ -1,5 +1,5 @@
 """Members with --self-managed replace themselves and keep the declared size, and wait where a person must decide."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 160
 
 import shutil
 import signal

@@ -1,5 +1,5 @@
 """A member that replaces itself behaves as its predecessor did."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 110
 
 import os
 import unittest

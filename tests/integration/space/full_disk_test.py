@@ -1,5 +1,5 @@
 """Disks that are full, or fill up under a running node. Needs the right to mount, and is skipped without it."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 130
 
 import concurrent.futures
 import contextlib

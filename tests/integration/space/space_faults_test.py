@@ -2,7 +2,7 @@
 
 No member may exit, hang or lose an acknowledged write.
 """
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 40
 
 import os
 import pathlib

@@ -1,5 +1,5 @@
 """As ageing_test.py, for three weeks. It finds tables that pile up and other steep growth, but no slow leak."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 90
 
 from harness import suite
 from store import ageing_test

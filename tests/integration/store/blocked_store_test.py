@@ -1,5 +1,5 @@
 """A store that blocks in a small batch, which a network thread applies, holds up no heartbeat, read or renewal."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 60
 
 import contextlib
 import os

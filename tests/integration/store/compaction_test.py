@@ -1,5 +1,5 @@
 """Compacted history leaves the disk by itself, and never counts towards the quota."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import os
 import signal

@@ -2,7 +2,7 @@
 
 Also what a node says when it must not start: a directory of another cluster or member, a disk that lost its data.
 """
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 50
 
 import contextlib
 import re

@@ -1,5 +1,5 @@
 """The build has every recorded fact, but for those in surface/breaks.txt. surface_chart_test.py checks the chart."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 40
 
 import os
 import unittest

@@ -1,5 +1,5 @@
 """Names, paths and requests of any bytes leave cairnd's log printable, and valid JSON."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import signal

@@ -3,8 +3,8 @@
 COMPARISONS has a row for each. A row reduces a run to an observation, which must be equal for both servers. Where the etcd at
 hand cannot show the metric, the row states the observation instead.
 """
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 20
+# ctest: VARIANT etcd35 TIER release SECONDS 20 NEEDS etcd-3.5
 
 import collections
 import concurrent.futures

@@ -1,5 +1,5 @@
 """Every metric and label that the alert rules and the dashboard in deploy/ use is one that a member exports."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import json
 import re

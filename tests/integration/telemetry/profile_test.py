@@ -1,5 +1,5 @@
 """/debug/pprof."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import concurrent.futures
 import http.client

@@ -1,5 +1,5 @@
 """The slow request log and `cairnctl slow-requests`."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import base64
 import json

@@ -1,5 +1,5 @@
 """Spans by OTLP."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import collections
 import signal

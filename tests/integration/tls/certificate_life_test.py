@@ -1,5 +1,5 @@
 """Revocation with `cairnctl cert` and through a CA's rotation, and reloads of certificates that are outside their dates."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import pathlib
 import shutil

@@ -1,5 +1,5 @@
 """Members with TLS connect although each handshake takes longer than a stream waits, as on an overloaded machine."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import unittest
 

@@ -1,5 +1,5 @@
 """A CA file with more names than a TLS handshake can list."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import pathlib
 import ssl

@@ -1,5 +1,5 @@
 """TLS sessions are resumed in both versions, and only while a full handshake would succeed."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import itertools
 import socket

@@ -1,5 +1,5 @@
 """TLS on the client, peer and metrics ports of real processes, seen by etcdctl, curl and Python's ssl."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import contextlib
 import os

@@ -2,7 +2,7 @@
 
 These are the common setups; tls_verdicts_all_test.py has the rest.
 """
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import contextlib
 import os

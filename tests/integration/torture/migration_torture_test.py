@@ -1,5 +1,5 @@
 """One run of `cairn-torture migrate` for each way. migration_torture_all_test.py has every fault at every step."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 100
 
 import tempfile
 import unittest

@@ -1,5 +1,5 @@
 """`cairn-torture run -- COMMAND`, and what a run's verdict says it has proved."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 140
 
 import json
 import os

@@ -1,5 +1,5 @@
 """`cairn-torture` on members that stay slow: the cluster makes progress, and no lease ends before its holder expects it."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 90
 
 import pathlib
 import tempfile

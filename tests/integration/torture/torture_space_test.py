@@ -1,5 +1,5 @@
 """`cairn-torture run --workload space`: members on full volumes stay up, and the runbook's steps make puts succeed again."""
-# ctest: TIER release SECONDS 300
+# ctest: TIER release SECONDS 300 ALONE
 
 import json
 import pathlib

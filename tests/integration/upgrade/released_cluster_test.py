@@ -2,7 +2,7 @@
 
 To record a release: `released_cluster_test.py record ITS-CAIRND released/clusters/COMMIT.tar.xz`. That needs rocksdb-tools.
 """
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 130
 
 import json
 import random

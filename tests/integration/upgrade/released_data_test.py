@@ -4,7 +4,7 @@ To record a release: `released_data_test.py record DIRECTORY-OF-ITS-PROGRAMS rel
 Further arguments are flags for its cairnd, as for `released/COMMIT-self-managed.tar.xz`. With `--quota-metrics`, as for
 `released/COMMIT-quotas.tar.xz`, it also sets quotas and saves a snapshot with etcdctl.
 """
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import json
 import os

@@ -1,5 +1,5 @@
 """Every finding, on every platform, suggests only commands that are safe to paste. A mock supplies the members' reports."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import concurrent.futures
 import json

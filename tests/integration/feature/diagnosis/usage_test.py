@@ -1,5 +1,5 @@
 """`cairnctl top` and `cairnctl du`, and the causes that `doctor` names."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import http.client
 import json

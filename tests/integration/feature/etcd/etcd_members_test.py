@@ -1,6 +1,6 @@
 """`migrate check`, `migrate verify` and a live takeover compare the members of a real etcd."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 20
+# ctest: VARIANT etcd35 TIER release SECONDS 20 NEEDS etcd-3.5
 
 import concurrent.futures
 import threading

@@ -1,5 +1,5 @@
 """Scripts written for etcd work with cairn's programs under the names etcd, etcdctl and etcdutl."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import re

@@ -1,6 +1,6 @@
 """cairn follows an etcd with auth as root, and lends those rights to nobody."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 20
+# ctest: VARIANT etcd35 TIER release SECONDS 20 NEEDS etcd-3.5
 
 import unittest
 

@@ -1,6 +1,6 @@
 """cairn follows a real etcd, forwards to it, and takes over."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 40
+# ctest: VARIANT etcd35 TIER release SECONDS 40 NEEDS etcd-3.5
 
 import concurrent.futures
 import shutil

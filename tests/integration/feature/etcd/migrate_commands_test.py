@@ -1,5 +1,5 @@
 """`cairnctl migrate status`, `cutover` and `abort` against a server that gives scripted responses."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import concurrent.futures
 import json

@@ -1,5 +1,5 @@
 """`migrate check` and a swap reject what a start would reject, while etcd's directory is unchanged."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import socket

@@ -1,6 +1,6 @@
 """Each client gets a snapshot in the format that its tools read, and cairnctl takes both."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 10
+# ctest: VARIANT etcd35 TIER release SECONDS 10 NEEDS etcd-3.5
 
 import base64
 import contextlib

@@ -1,6 +1,6 @@
 """A swap compares etcd's members, and neither trusts one of them nor rejects those that only lag."""
-# ctest: TIER ci SECONDS 30
-# ctest: VARIANT etcd35 TIER release SECONDS 30 NEEDS etcd-3.5
+# ctest: TIER ci SECONDS 20
+# ctest: VARIANT etcd35 TIER release SECONDS 20 NEEDS etcd-3.5
 
 import re
 import unittest

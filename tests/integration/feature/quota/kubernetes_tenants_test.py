@@ -1,5 +1,5 @@
 """Two control planes on one cluster, set up by the commands of docs/operating/tenants.md."""
-# ctest: TIER release SECONDS 70 NEEDS kubernetes
+# ctest: TIER release SECONDS 70 ALONE NEEDS kubernetes
 
 import concurrent.futures
 import re

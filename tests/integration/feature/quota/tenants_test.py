@@ -1,5 +1,5 @@
 """Quotas for prefixes, and what else keeps the tenants of one cluster apart."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 100
 
 import contextlib
 import json

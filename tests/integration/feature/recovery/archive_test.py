@@ -1,5 +1,5 @@
 """Clusters that write an archive to a directory, and the clusters that are restored from it."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 130
 
 import datetime
 import json

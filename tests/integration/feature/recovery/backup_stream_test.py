@@ -1,5 +1,5 @@
 """Backups through pipes, and encrypted ones, in both formats."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import os
 import shutil

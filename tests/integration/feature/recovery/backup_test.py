@@ -1,5 +1,5 @@
 """Backups of a cluster that is written to, and the clusters that they become."""
-# ctest: TIER ci SECONDS 120
+# ctest: TIER ci SECONDS 30
 
 import fcntl
 import json

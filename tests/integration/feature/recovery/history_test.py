@@ -1,5 +1,5 @@
 """`cairnctl history`, `diff` and `undo`, and the times and users behind them."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 50
 
 import base64
 import datetime

@@ -1,5 +1,5 @@
 """The archive's destinations: a directory, and a mock of S3 for faults and credentials."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 10
 
 import json
 import os

@@ -1,5 +1,5 @@
 """Backups that members take by themselves (--backup-dir)."""
-# ctest: TIER default SECONDS 30
+# ctest: TIER default SECONDS 10
 
 import pathlib
 import signal

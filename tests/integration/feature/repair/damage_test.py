@@ -1,6 +1,6 @@
 """A member whose files were damaged while it was stopped never answers from them: it refuses to start, or finds the damage and takes itself
 out. The others go on."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 20
 
 import os
 import pathlib

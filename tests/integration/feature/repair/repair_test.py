@@ -1,5 +1,5 @@
 """A damaged member repairs itself from the others (docs/operating/repair.md)."""
-# ctest: TIER ci SECONDS 30
+# ctest: TIER ci SECONDS 40
 
 import os
 import shutil
