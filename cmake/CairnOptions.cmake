@@ -38,8 +38,16 @@ if(CCACHE)
   #
   # The depend mode saves a run of the preprocessor for each miss, and hashes the headers after the compilation instead.
   # ccache must therefore heed their time stamps, or a header that is edited meanwhile would be cached with the old object.
+  #
+  # ccache tells the compiler by its name. Unless it knows that it is GCC, a precompiled header serves only files of the same
+  # age, so a wrapper named c++ would make every clone compile everything.
+  set(compiler_type auto)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set(compiler_type gcc)
+  endif()
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
+      ${CMAKE_COMMAND} -E env CCACHE_COMPILERTYPE=${compiler_type}
+      CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
       CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 ${CCACHE})
 endif()
 

@@ -19,7 +19,7 @@ function(cairn_tiered_test name)
     math(EXPR timeout "${timeout} + 1800")  # A need may have to be built first.
     list(PREPEND ARG_COMMAND ${PROJECT_SOURCE_DIR}/.ci/with ${ARG_NEEDS} --)
   endif()
-  if(ARG_NEEDS MATCHES "last-|arm64")
+  if(ARG_NEEDS MATCHES "last-release|arm64")
     list(APPEND ARG_LABELS other-build)  # .ci/release runs these last.
   endif()
   if(NOT ARG_TIER STREQUAL "default")

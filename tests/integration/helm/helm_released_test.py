@@ -1,5 +1,5 @@
 """A release of the last chart, with its programs, upgrades with its old values."""
-# ctest: TIER release SECONDS 300 NEEDS helm kubernetes python3-yaml last-release last-cairnctl
+# ctest: TIER release SECONDS 300 NEEDS helm kubernetes python3-yaml last-release
 
 import os
 import pathlib
