@@ -178,6 +178,16 @@ std::string NodeStorage::rejected_snapshot() const {
   return std::chrono::steady_clock::now() - rejected_at_ < std::chrono::minutes(5) ? rejected_snapshot_ : "";
 }
 
+// A store that has advanced since the rejection gets entries again, as from a new leader with a longer log.
+bool NodeStorage::AwaitsSnapshot() {
+  const Revision revision = database_->reader().current_revision();
+  const bool has_rejected = !rejected_snapshot().empty();
+  const absl::MutexLock lock(&mu_);
+  if (std::exchange(measured_revision_, revision) != revision)
+    advanced_at_ = std::chrono::steady_clock::now();
+  return has_rejected && advanced_at_ < rejected_at_;
+}
+
 bool NodeStorage::MeasureSpace() {
   const Reader::Sizes sizes = database_->reader().sizes();  // First, so that no flush escapes both figures.
   const bool low = disk_monitor_->Step();
@@ -185,7 +195,7 @@ bool NodeStorage::MeasureSpace() {
       {.bytes = sizes.on_disk + sizes.unwritten, .unwritten = sizes.unwritten, .table_bytes = table_bytes_});
   measurement.price_of_all = sizes.price_of_all;
   measurement.voters = database_->members()->config.voters;
-  measurement.awaits_snapshot = !rejected_snapshot().empty();
+  measurement.awaits_snapshot = AwaitsSnapshot();
   space_account_->Step(std::move(measurement));
   return low;
 }

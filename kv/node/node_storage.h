@@ -70,6 +70,7 @@ class NodeStorage {
   [[nodiscard]] const CorruptionState& corruption_state() const { return corruption_state_; }
 
  private:
+  [[nodiscard]] bool AwaitsSnapshot() ABSL_LOCKS_EXCLUDED(mu_);
   const Settings& settings_;
   Bootstrap bootstrap_;  // From the flags, or from the cluster that this member joins.
 
@@ -82,6 +83,8 @@ class NodeStorage {
   mutable absl::Mutex mu_;
   std::string rejected_snapshot_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point rejected_at_ ABSL_GUARDED_BY(mu_);
+  Revision measured_revision_ ABSL_GUARDED_BY(mu_) = {};
+  std::chrono::steady_clock::time_point advanced_at_ ABSL_GUARDED_BY(mu_);  // When that last changed.
   std::unique_ptr<SeenPeers> seen_peers_;
   ResponseMemory response_memory_;
   CorruptionState corruption_state_;

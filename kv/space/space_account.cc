@@ -34,6 +34,8 @@ void SpaceAccount::Step(Measurement measurement) {
   const std::uint64_t puts = puts_.fetch_sub(ended_puts);
   CAIRN_ASSERT(ended_puts <= puts, "{} of {} bytes of puts have ended", ended_puts, puts);
   const absl::MutexLock lock(&mu_);
+  // The others may hold its report of no space, which its snapshot has skipped.
+  if (own_.awaits_snapshot && !measurement.awaits_snapshot) awaited_report_ = own_reports_ + 1;
   own_ = std::move(measurement);
   const std::uint64_t ended = std::exchange(ended_deletions_[++steps_ % ended_deletions_.size()], 0);
   CAIRN_ASSERT(ended <= deletions_, "{} of {} claimed bytes have ended", ended, deletions_);

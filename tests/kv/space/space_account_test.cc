@@ -70,6 +70,14 @@ TEST_F(SpaceAccountTest, AMemberThatAwaitsASnapshotLimitsNoDeletion) {
   }
 }
 
+TEST_F(SpaceAccountTest, AMemberReportsItsSpaceAgainAfterItsSnapshot) {
+  SpaceAccount::Measurement measurement = OfThreeVoters(3000 * kMegabyte);
+  measurement.awaits_snapshot = true;
+  account_.Step(measurement);
+  account_.Step(OfThreeVoters(3000 * kMegabyte));
+  EXPECT_EQ(account_.DueReport(/*listed_as_low=*/false).value().spendable, 3000 * kMegabyte);
+}
+
 TEST_F(SpaceAccountTest, AMemberWithSpaceReportsOnceAnotherLacksIt) {
   account_.Step(OfThreeVoters(3000 * kMegabyte));
   Hear(2, 10);
