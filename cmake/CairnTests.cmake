@@ -71,6 +71,13 @@ function(cairn_test name)
   endif()
 endfunction()
 
+# Gives these labels to the tests that were discovered last. gtest_discover_tests() can set only one.
+function(cairn_label_discovered_ program group)
+  set(file ${CMAKE_CURRENT_BINARY_DIR}/${program}_${group}_labels.cmake)
+  file(WRITE ${file} "if(${program}_TESTS)\n  set_tests_properties(\${${program}_TESTS} PROPERTIES LABELS \"${ARGN}\")\nendif()\n")
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${file})
+endfunction()
+
 # cairn_joined_tests(NAME PARTS a_test ... [PCH ...] [TIMEOUT s]): precedes the cairn_test of each part.
 # The tests with MoreSeeds in their name belong to the tier `ci`.
 function(cairn_joined_tests name)
@@ -81,12 +88,9 @@ function(cairn_joined_tests name)
   cairn_test_program(${name} PCH ${ARG_PCH})
   add_dependencies(cairn_unit_tests ${name})
   cairn_discover_(${name} *-*MoreSeeds* ${name} "${ARG_TIMEOUT}")
-  # `ctest -L PART` selects the whole program. gtest_discover_tests() can set only one label.
-  set(labels ${name} ${ARG_PARTS})
-  set(labelling ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
-  file(WRITE ${labelling} "if(${name}_TESTS)\n  set_tests_properties(\${${name}_TESTS} PROPERTIES LABELS \"${labels}\")\nendif()\n")
-  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labelling})
+  cairn_label_discovered_(${name} default ${name} ${ARG_PARTS})  # `ctest -L PART` selects the whole program.
   cairn_discover_(${name} *MoreSeeds* ci "${ARG_TIMEOUT}")
+  cairn_label_discovered_(${name} seeds ci seeded_tests)  # `./dev test --unit` selects the labels that end like this.
 endfunction()
 
 # cairn_on_demand(GROUP TARGET...): moves targets from the default target to one of these two.

@@ -21,8 +21,10 @@ cairn_joined_tests(cluster_tests PCH grpc TIMEOUT 600
 cairn_joined_tests(tools_tests PCH grpc
   PARTS cairn_bench_test cairnctl_test cairnd_test fuzz_smoke_test kv_archive_test kv_objects_test)
 
-# What the release tier runs under ThreadSanitizer, beside a cluster: the parts whose tests share data between threads.
-set(CAIRN_THREADED_TESTS raft_replica_test raft_transport_test kv_api_test kv_client_test kv_http2_test kv_watch_test)
+# What the release tier runs under ThreadSanitizer, beside a cluster under faults: the log, the replica and the network.
+# `./dev test --tsan --unit` runs every part.
+set(CAIRN_THREADED_TESTS raft_base_test raft_log_test raft_replica_test raft_transport_test
+  kv_api_test kv_client_test kv_http2_test kv_watch_test)
 add_custom_target(cairn_threaded_tests DEPENDS ${CAIRN_THREADED_TESTS})
 
 add_subdirectory(raft)

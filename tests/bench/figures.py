@@ -59,9 +59,14 @@ def ratio_text(ratios: Sequence[float]) -> str:
 
 
 def kept_up(figures: Sequence[Figure]) -> list[int]:
-    """The positions at which the server kept the rate, if there are any. The latency of an overloaded server depends only on
-    the run's length, and would flatter the one that it is compared with."""
-    return [index for index, each in enumerate(figures) if not each.fell_behind] or list(range(len(figures)))
+    """The positions at which the server kept the rate. The latency of an overloaded server depends only on the run's length,
+    and would flatter the one that it is compared with."""
+    return [index for index, each in enumerate(figures) if not each.fell_behind]
+
+
+def other_text(figures: Sequence[Figure]) -> str:
+    counted = [figures[index] for index in kept_up(figures)]
+    return median_text(counted) if counted or not figures else "fell behind"
 
 
 def ratios(first: Sequence[Figure], other: Sequence[Figure]) -> list[float]:
@@ -71,8 +76,7 @@ def ratios(first: Sequence[Figure], other: Sequence[Figure]) -> list[float]:
 def cells(result: Result, label: str, servers: Sequence[str]) -> list[str]:
     """Each server's median, and then the first one's ratio to each of the others."""
     first, *others = (result.row(server, label) for server in servers)
-    return [label, median_text(first), *(median_text([other[index] for index in kept_up(other)]) for other in others),
-            *(ratio_text(ratios(first, other)) for other in others)]
+    return [label, median_text(first), *map(other_text, others), *(ratio_text(ratios(first, other)) for other in others)]
 
 
 def header(servers: Sequence[str]) -> list[str]:

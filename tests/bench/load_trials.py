@@ -64,9 +64,9 @@ def disks(turn: Turn) -> Iterator[Figure]:
                                          ("p10", "P10, 5,000 puts/s", "--rate=5000", 5),
                                          ("gp3", "gp3, 500 puts/s of 10 kB", "--rate=500 --value-size=10000", 3)):
         with turn.members(disk=disk) as members:
-            for run in members.parts(5, f"put {PACED} --key-space=100000 {load}", seconds):
-                yield from latencies(run, subject)
-                yield Figure(f"{subject}: written for each put", run["bytes_written"] / run["operations"], "bytes")
+            runs = list(members.parts(5, f"put {PACED} --key-space=100000 {load}", seconds))
+        for run in runs:
+            yield from latencies(run, subject)
 
 
 def requests(turn: Turn) -> Iterator[Figure]:

@@ -100,6 +100,7 @@ class TableTest(unittest.TestCase):
 
     def test_only_the_other_servers_overload_is_left_out(self):
         self.assertEqual(self.row([20, -90, 30], [40, 60, -9000]), ["30", "50", "no difference shown (0.50–1.5)"])
+        self.assertEqual(self.row([20], [-9000]), ["20", "fell behind", "–"])
 
 
 class PublishTest(unittest.TestCase):

@@ -55,14 +55,18 @@ class Settings:
 
 
 class Run(dict[str, Any]):
-    """cairn-bench's JSON, with `threads` (CPU seconds and context switches on the leader) and `bytes_written`."""
+    """cairn-bench's JSON, with `threads`: the CPU seconds and context switches on the leader."""
+
+    @property
+    def fell_behind(self) -> bool:
+        """cairn-bench forgives a request in flight for each client, which is too many for a short run with thousands."""
+        return not self["reached_rate"] or self["per_second"] < 0.95 * (self["rate"] or 0)
 
     def rate(self, label: str) -> Figure:
         return Figure(label, self["per_second"])
 
     def latency(self, label: str, percentile: str = "p50", distribution: bool = False) -> Figure:
-        return Figure(label, self[f"{percentile}_us"] / 1e6, "s", not self["reached_rate"],
-                      self["permilles_us"] if distribution else [])
+        return Figure(label, self[f"{percentile}_us"] / 1e6, "s", self.fell_behind, self["permilles_us"] if distribution else [])
 
     def cpu(self, label: str) -> Figure:
         return Figure(label, sum(each["cpu_us_per_op"] for each in self["servers"]) / 1e6, "s")
@@ -86,8 +90,8 @@ def timed(function: Callable[..., object], *arguments: object, **keywords: objec
 
 
 @contextlib.contextmanager
-def network_volume(disk: str) -> Iterator[tuple[pathlib.Path, pathlib.Path]]:
-    """Yields the mount point of a new ext4 volume, and the kernel's statistics file of its device."""
+def network_volume(disk: str) -> Iterator[pathlib.Path]:
+    """Yields the mount point of a new ext4 volume."""
     if os.geteuid() != 0:
         raise PermissionError("a modelled disk needs root, to mount its volume")
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
@@ -105,14 +109,14 @@ def network_volume(disk: str) -> Iterator[tuple[pathlib.Path, pathlib.Path]]:
             run("mkfs.ext4", "-q", "-E", "nodiscard,assume_storage_prezeroed=1", device)
             run("mount", device, volume)
         stack.callback(run, "umount", volume)
-        yield volume, pathlib.Path("/sys/block", pathlib.Path(device).name, "stat")
+        yield volume
 
 
 class Members:
     """A running cluster of one server."""
 
-    def __init__(self, turn: "Turn", cluster: Cluster, devices: Sequence[pathlib.Path] = ()) -> None:
-        self.turn, self.cluster, self.devices = turn, cluster, devices
+    def __init__(self, turn: "Turn", cluster: Cluster) -> None:
+        self.turn, self.cluster = turn, cluster
         self.files, self.has_auth = client_files(cluster), False
 
     def enable_auth(self) -> None:
@@ -150,20 +154,16 @@ class Members:
         return [str(BIN / "cairn-bench"), verb, "--json", *flags,
                 *(f"{flag}={value}" for flag, value in defaults.items() if flag not in given)]
 
-    def bytes_written(self) -> float:
-        """To one member's modelled disk, on average."""
-        return sum(512 * int(device.read_text().split()[6]) for device in self.devices) / max(len(self.devices), 1)
-
     def load(self, load: str, seconds: float = 0) -> Run:
         leader = self.cluster.leader()
-        threads, written = threads_of(leader), self.bytes_written()
+        threads = threads_of(leader)
         done = run_program(*self.command(load, seconds), code=None, timeout=TIMEOUT)
         if not done.stdout:  # Failed requests are part of the result.
             raise AssertionError(f"cairn-bench {load}: {done.stderr.strip()}")
-        result = Run(json.loads(done.stdout), threads=threads_of(leader) - threads, bytes_written=self.bytes_written() - written)
+        result = Run(json.loads(done.stdout), threads=threads_of(leader) - threads)
         if not result["operations"]:
             raise AssertionError(f"cairn-bench {load}: no request succeeded: {result['error_texts']}")
-        self.turn.counts.update(failed=result["errors"], paced=bool(result["rate"]), behind=not result["reached_rate"])
+        self.turn.counts.update(failed=result["errors"], paced=bool(result["rate"]), behind=result.fell_behind)
         return result
 
     def fill(self, keys: int = KEYS, value_bytes: int = 256, order: str = "sequential") -> Run:
@@ -221,13 +221,11 @@ class Turn:
         """`auth` comes with mutual TLS. --secure gives both to a trial that leaves it open."""
         auth = self.settings.secure if auth is None else auth
         with contextlib.ExitStack() as stack:
-            cluster, devices = self.cluster(*flags, nodes=nodes, tls=tls or auth, tuned=tuned), []
+            cluster = self.cluster(*flags, nodes=nodes, tls=tls or auth, tuned=tuned)
             stack.callback(cluster.close)
             for node in cluster.nodes if (disk := disk or self.settings.disk) else ():
-                volume, device = stack.enter_context(network_volume(disk))
-                node.data = volume / "data"
-                devices.append(device)
-            members = Members(self, stack.enter_context(cluster), devices)
+                node.data = stack.enter_context(network_volume(disk)) / "data"
+            members = Members(self, stack.enter_context(cluster))
             if auth:
                 members.enable_auth()
             yield members

@@ -28,7 +28,7 @@ TRIALS = {trial.name: trial for trial in (
     Trial("maintenance", size_trials.maintenance, rounds=1, seconds=50, cairn_only=True),
     Trial("removal", compaction_trials.removal, rounds=1, seconds=50, cairn_only=True),
     Trial("recovery", recovery_trials.recovery, rounds=1, seconds=45, cairn_only=True),
-    Trial("migration", migration_trials.migrate, rounds=1, seconds=100, cairn_only=True),
+    Trial("migration", migration_trials.migrate, rounds=1, seconds=170, cairn_only=True),
     Trial("restore", archive_trials.restore, rounds=1, seconds=60, cairn_only=True),
     Trial("large-store", size_trials.large_store, rounds=1, seconds=100, cairn_only=True),
     Trial("renewals", load_trials.renewals, rounds=3, seconds=140),

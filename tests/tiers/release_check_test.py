@@ -20,6 +20,7 @@ class ReleaseCheckTest(unittest.TestCase):
             shutil.copy(ROOT / ".ci" / name, self.root / ".ci")
         self.script("dev", "true")
         self.script(".ci/other-builds", "sleep 0.3; touch built")
+        (self.root / ".gitignore").write_text("/build\n/built\n/mended\n/ran\n")
         run("git", "init", "-q", self.root)
         run("git", "-C", self.root, "add", "dev", ".ci")
 
@@ -60,8 +61,9 @@ class ReleaseCheckTest(unittest.TestCase):
         self.register(good="true")
         self.check(code=0)
         self.assertEqual(self.check("--again", code=0)[0], ["good"])
-        self.script("dev", "true # edited")
-        self.assertEqual(self.check(code=0)[0], ["good"])
+        for name in ("dev", "untracked"):
+            self.script(name, "true # edited")
+            self.assertEqual(self.check(code=0)[0], ["good"])
 
     def test_a_test_waits_for_its_build_and_other_tiers_are_left_out(self):
         self.register('set_tests_properties(late PROPERTIES LABELS "release;other-build")\nadd_test(other false)\n',
