@@ -67,7 +67,7 @@ class ReleaseCheckTest(unittest.TestCase):
 
     def test_a_test_waits_for_its_build_and_other_tiers_are_left_out(self):
         self.register('set_tests_properties(late PROPERTIES LABELS "release;other-build")\nadd_test(other false)\n',
-                   late="test -e built")
+                      late="test -e built")
         self.assertEqual(self.check(code=0)[0], ["late"])
 
     def test_a_build_without_tests_does_not_pass(self):
