@@ -34,9 +34,11 @@ struct Connection {
     for (int tries = 0; tries < (balanced ? kMaxProxyTries : 1); ++tries) {
       absl::Status status = etcd->caller().Converse<Stub>(client::CallKind::kRead, call, 0, attempt);
       if (status.ok() && (!member || response.header().member_id() == *member)) return response;
-      // An error names no member, and another one may lack a revision that the wanted one has.
-      if (!status.ok() && !absl::IsOutOfRange(status)) return status;
-      if (!status.ok()) failure = std::move(status);
+      if (status.ok()) continue;
+      // An error names no member, and another one may have compacted the revision or not have reached it.
+      if (!IsError(status, client::ServerError::kCompacted) && !IsError(status, client::ServerError::kOther))
+        return status;
+      failure = std::move(status);
     }
     return failure;
   }
