@@ -21,10 +21,11 @@ class SpaceTortureTest(unittest.TestCase):
                              "--time=1s", "--seed=1", code=None, timeout=800)
         if "cannot mount a small disk" in result.stderr:
             self.skipTest("a file system cannot be mounted here")
-        self.assertRegex(result.stdout, r"\APASS: ", result.stderr)
+        history = [json.loads(line) for line in (folder / "history.jsonl").read_text().splitlines()]
+        outcomes = [record["value"] for record in history if record.get("contract", "").startswith("runbook")]
+        self.assertRegex(result.stdout, r"\APASS: ", f"{outcomes}\n{result.stderr}")
 
         # A run that never met the limit would pass too.
-        history = [json.loads(line) for line in (folder / "history.jsonl").read_text().splitlines()]
         self.assertEqual({record["contract"] for record in history if "contract" in record},
                          {"runbook after small keys", "runbook after large values", "runbook after leased keys",
                           "acknowledged-deletion", "rejected-deletion", "rejection-advice", "equal-hashes"})
