@@ -49,9 +49,14 @@ absl::StatusOr<std::uint64_t> PriceDeletion(const View& view, const DeletedKeys&
   KeyBudget budget(limits.max_keys, limits.cancelled);
   PriceSum price;
   if (const auto* range = std::get_if<KeyRange>(&keys)) {
-    RangeIterator live(view, *range, schema::EndOf(view.current()), budget);
-    for (; live.Valid() && price.bytes() <= limits.max_bytes; live.Next())
+    // Deleted keys cost time but no space. So they count only for a caller that must not block, and not when
+    // the limit asks what the first so many keys cost.
+    KeyBudget scanned(limits.in_memory ? limits.max_keys : KeyBudget::kUnlimited, limits.cancelled);
+    RangeIterator live(view, *range, schema::EndOf(view.current()), scanned);
+    for (; live.Valid() && price.bytes() <= limits.max_bytes; live.Next()) {
+      if (!budget.TryConsume()) return errors::WouldBlock();
       price.Add(live.key(), live.info().lease);
+    }
     CAIRN_RETURN_IF_ERROR(live.status());
     return price.bytes();
   }

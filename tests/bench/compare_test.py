@@ -17,9 +17,11 @@ class CompareTest(unittest.TestCase):
     def bench(self, *arguments, code=0):
         with tempfile.TemporaryDirectory(prefix="cairn-it-") as data:
             done = run_program(ROOT / "dev", "bench", "--scale=0.02", "--rounds=1", "--json", f"--data={data}", *arguments,
-                               code=code, timeout=1800, ETCD_NAME="of-another-cluster")
+                               code=None, timeout=1800, ETCD_NAME="of-another-cluster")
             self.assertLessEqual({path.name for path in pathlib.Path(data).iterdir()}, {"latency.svg"})
-        return json.loads(done.stdout)["trials"] if done.stdout else done.stderr
+        results = json.loads(done.stdout)["trials"] if done.stdout else {}
+        self.assertEqual(done.returncode, code, [each["failure"] for each in results.values() if each["failure"]] or done.stderr)
+        return results or done.stderr
 
     def test_every_trial_measures_each_of_its_servers(self):
         results = self.bench("all")

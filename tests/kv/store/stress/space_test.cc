@@ -491,6 +491,13 @@ class DeletionPrice : public DeadSpace, public testing::WithParamInterface<std::
   const KeyRange all_ = KeyRange::FromPrefix("p");
 };
 
+TEST_F(DeadSpace, APriceCountsOnlyLiveKeysTowardsItsLimit) {
+  Fill(100, 0, 10);
+  Delete("k", "k00050");
+  EXPECT_TRUE(reader().PriceDeletion(KeyRange::FromPrefix("k"), {.max_keys = 50}).ok());
+  EXPECT_TRUE(absl::IsAborted(reader().PriceDeletion(KeyRange::FromPrefix("k"), {.max_keys = 49}).status()));
+}
+
 TEST_P(DeletionPrice, CoversWhatIsWrittenAndLittleMore) {
   const std::uint64_t before = BytesOnDisk();
   const std::uint64_t price = PriceOf(all_);
