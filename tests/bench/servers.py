@@ -60,7 +60,7 @@ class Run(dict[str, Any]):
     @property
     def fell_behind(self) -> bool:
         """cairn-bench forgives a request in flight for each client, which is too many for a short run with thousands."""
-        return not self["reached_rate"] or self["per_second"] < 0.95 * (self["rate"] or 0)
+        return not self["reached_rate"] or (self["clients"] > 1000 and self["per_second"] < 0.95 * (self["rate"] or 0))
 
     def rate(self, label: str) -> Figure:
         return Figure(label, self["per_second"])
