@@ -15,7 +15,7 @@ from figures import Figure, Result
 from harness.checkout import ROOT
 from publish_pages import PAGES, REGION, write_pages
 from rounds import Runner, Trial
-from servers import Server, Settings
+from servers import Run, Server, Settings
 
 SERVERS = Server("cairn", "/bin/true", (), "cairnd 9.9 (commit abc)"), Server("etcd", "/bin/true", (), "etcd 3.5.1")
 
@@ -80,6 +80,18 @@ class RoundsTest(unittest.TestCase):
         self.assertEqual((behind, failed), ("In 1 of 2 runs at a fixed rate, cairn fell behind.",
                                             "1,400 requests to etcd failed, and have no latency."))
         self.assertNotRegex("".join(rows), "fail|behind")
+
+
+class RunTest(unittest.TestCase):
+    def test_thousands_of_clients_must_keep_the_rate_itself(self):
+        def fell_behind(clients, per_second, rate=1000, reached_rate=True):
+            return Run(clients=clients, per_second=per_second, rate=rate, reached_rate=reached_rate).fell_behind
+
+        self.assertTrue(fell_behind(4096, 940))
+        self.assertFalse(fell_behind(4096, 960))
+        self.assertFalse(fell_behind(4096, 940, rate=None))
+        self.assertFalse(fell_behind(16, 940))
+        self.assertTrue(fell_behind(16, 940, reached_rate=False))
 
 
 class TableTest(unittest.TestCase):

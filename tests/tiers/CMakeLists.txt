@@ -20,7 +20,7 @@ function(cairn_other_build_test name)
   cairn_tiered_test(release.${name} TIER release ALONE LABELS other-build ${ARGN})
   set_property(TEST release.${name} PROPERTY TIMEOUT 7200)  # It may have to make that build itself.
 endfunction()
-# These campaigns repeat the code of shorter tests with more seeds or data, and would treble the time.
+# These campaigns repeat the code of shorter tests with more seeds or data, and take most of the time.
 cairn_other_build_test(asan SECONDS 1000
   COMMAND ${dev} test --asan --unit -E "MoreSeeds|^(Shapes/RandomTest|SlowRuns|HugeRequest|RangeCounts)[.]")
 string(JOIN " " threaded ${CAIRN_THREADED_TESTS})
