@@ -173,13 +173,15 @@ class AuditLog::Output {
 
   void Write(std::string_view lines, const std::stop_token& stop) {
     for (bool failed = false;; SleepUnlessStopped(stop, kRetryPause)) {
+      // The stop is read first, so that a failure from before it is followed by one more attempt.
+      const bool is_last_attempt = stop.stop_requested();
       const absl::Status status = WriteLines(name_, lines);
       if (!status.ok() && !failed)
         LogWarning("the audit log fails; its records wait in memory",
                    {{"cause", std::string(MessageOf(status))}});
       if (status.ok() && failed) LogInfo("the audit log is written again", {{"output", name_}});
       failed = !status.ok();
-      const bool gives_up = failed && stop.stop_requested();
+      const bool gives_up = failed && is_last_attempt;
       if (gives_up)
         LogError("audit records are lost", {{"records", std::to_string(std::ranges::count(lines, '\n'))}});
       const std::scoped_lock lock(mu_);
