@@ -198,7 +198,8 @@ class Reader {
   [[nodiscard]] virtual std::vector<LeaseId> Leases() const = 0;
 
   // The disk space that deleting `keys` takes until a compaction, or any greater value once that exceeds
-  // `limits.max_bytes`. Fails with errors::WouldBlock() at the other limits.
+  // `limits.max_bytes`. Fails with errors::WouldBlock() at the other limits. Deleted keys count
+  // towards `limits.max_keys` only with `limits.in_memory`.
   virtual absl::StatusOr<std::uint64_t> PriceDeletion(const DeletedKeys& keys, const ReadLimits& limits) = 0;
 
   struct Sizes {
