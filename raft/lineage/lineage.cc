@@ -141,10 +141,17 @@ void LineageTracker::AddOwn(const Lineage& own) {
   own_committed_ = own.committed;
   std::erase_if(known_.uncommitted_terms,
                 [&](const TermStart& start) { return start.id.term <= own.committed.term; });
-  if (FindContradiction(own, known_)) known_ = {.incarnations = std::move(known_.incarnations)};
+  if (FindContradiction(own, known_)) ReplaceKnown({.incarnations = std::move(known_.incarnations)});
   MergeCommitted(own, known_);
   CAIRN_ASSERT(AtLeastAsUpToDate(known_.committed, own_committed_), "known={} own={}", known_.committed.index,
                own_committed_.index);
+}
+
+// The leader that contradicted the old facts may fit the new ones. If it does not, its next append shows
+// that.
+void LineageTracker::ReplaceKnown(Lineage known) {
+  known_ = std::move(known);
+  foreign_leader_ = {};
 }
 
 void LineageTracker::SetIncarnations(std::map<NodeId, Incarnation> incarnations) {
@@ -169,6 +176,12 @@ absl::Status LineageTracker::CheckLocked(NodeId peer, const Lineage& lineage) {
   }
   CAIRN_PROBE("lineage_split_history");
   AddSplit(peer, *evidence);
+  if (last_ == Index{}) {
+    return absl::FailedPreconditionError(
+        fmt::format("member {:x} is empty and has met another cluster with this ID; it joins member {:x} "
+                    "once that reports a leader",
+                    self_, peer));
+  }
   return absl::FailedPreconditionError(
       fmt::format("split history: members {:x} and {:x} hold different data under one cluster ID; see "
                   "'cairnctl doctor', and \"Split history\" in the runbook",
@@ -227,7 +240,7 @@ void LineageTracker::SetAcknowledged(std::map<NodeId, Index> acknowledged) {
 void LineageTracker::ResetIfEmpty(const Lineage& lineage) {
   const absl::MutexLock lock(&mu_);
   if (last_ > Index{}) return;
-  known_ = {};
+  ReplaceKnown({});
   MergeCommitted(lineage, known_);
 }
 
@@ -248,8 +261,17 @@ std::uint64_t LineageTracker::NonceOf(Term term) const {
   return FindNonce(known_, term);
 }
 
-bool LineageTracker::Contradicts(const AppendRequest& request) const {
+bool LineageTracker::IsForeignLeader(NodeId leader, Term term, const AppendRequest* append) {
   const absl::MutexLock lock(&mu_);
+  if (append != nullptr && Contradicts(*append)) {
+    CAIRN_PROBE("replica_leader_of_another_history");
+    foreign_leader_ = {leader, term};
+  }
+  // A leader that has released the entries sends no append. Then the snapshot's handshake finds the split.
+  return foreign_leader_ == std::pair(leader, term) || splits_.contains(leader);
+}
+
+bool LineageTracker::Contradicts(const AppendRequest& request) const {
   if (!FitInOneLog(request.previous, own_committed_)) return true;
   // Two histories can reach the same term and index, which Raft would take for matching logs.
   const std::uint64_t nonce = FindNonce(known_, request.previous.term);
@@ -274,7 +296,7 @@ Index LineageTracker::last_index() const {
 
 std::map<NodeId, std::string> LineageTracker::splits() const {
   const absl::MutexLock lock(&mu_);
-  return splits_;
+  return last_ == Index{} ? std::map<NodeId, std::string>() : splits_;
 }
 
 }  // namespace cairn::raft

@@ -11,6 +11,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raft/core/entry.h"
@@ -108,19 +109,24 @@ class LineageTracker {
   [[nodiscard]] bool MayElect(const VoteRequest& request) const;
   // For AppendRequest::previous_nonce; 0 if it is unknown.
   [[nodiscard]] std::uint64_t NonceOf(Term term) const;
-  // Whether the sender's log conflicts with what this member has committed, or with a term that it knows.
-  [[nodiscard]] bool Contradicts(const AppendRequest& request) const;
+  // Whether this or an earlier message shows that the leader of `term` has another history. `append` is null
+  // for a heartbeat.
+  [[nodiscard]] bool IsForeignLeader(NodeId leader, Term term, const AppendRequest* append);
 
   [[nodiscard]] Lineage known() const;
   [[nodiscard]] Index last_index() const;
   [[nodiscard]] bool log_is_empty() const { return last_index() == Index{}; }
-  // The peers that had another history at the last contact, each with the evidence.
+  // The peers that had another history at the last contact, each with the evidence. None while the log is
+  // empty, because such a member has no data that an operator could choose.
   [[nodiscard]] std::map<NodeId, std::string> splits() const;
 
  private:
   absl::Status CheckLocked(NodeId peer, const Lineage& lineage) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void AddSplit(NodeId peer, const std::string& evidence) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void AddOwn(const Lineage& own) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ReplaceKnown(Lineage known) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Whether the sender's log conflicts with what this member has committed, or with a term that it knows.
+  [[nodiscard]] bool Contradicts(const AppendRequest& request) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const NodeId self_;
   mutable absl::Mutex mu_;
@@ -128,6 +134,7 @@ class LineageTracker {
   EntryId own_committed_ ABSL_GUARDED_BY(mu_);  // Invariant: known_.committed is at least as up to date.
   Index last_ ABSL_GUARDED_BY(mu_);             // Of this member's log.
   bool held_ ABSL_GUARDED_BY(mu_) = false;
+  std::pair<NodeId, Term> foreign_leader_ ABSL_GUARDED_BY(mu_);  // The last one that contradicted known_.
   std::map<NodeId, std::string> splits_ ABSL_GUARDED_BY(mu_);
   std::set<NodeId> unconfirmed_splits_ ABSL_GUARDED_BY(mu_);
 };

@@ -319,13 +319,7 @@ bool Replica::IsOfAnotherHistory(NodeId from, const RaftMessage& message) {
   if (options_.lineage == nullptr || message.term < core_.term()) return false;
   const auto* append = std::get_if<AppendRequest>(&message.body);
   if (append == nullptr && !std::holds_alternative<HeartbeatRequest>(message.body)) return false;
-  if (append != nullptr && options_.lineage->Contradicts(*append)) {
-    CAIRN_PROBE("replica_leader_of_another_history");
-    foreign_leader_ = {from, message.term};
-  }
-  // A leader that has released the entries sends no append. Then the snapshot's handshake finds the split.
-  const bool foreign =
-      foreign_leader_ == std::pair(from, message.term) || options_.lineage->splits().contains(from);
+  const bool foreign = options_.lineage->IsForeignLeader(from, message.term, append);
   if (foreign && core_.leader() == from) core_.ForgetLeader();
   return foreign;
 }

@@ -179,8 +179,6 @@ class Replica final : public ReplicaEvents {
   std::uint64_t hasty_ticks_ = options_.hastens_first_election ? election_ticks_ : 0;
   std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.
 
-  std::pair<NodeId, Term> foreign_leader_;  // The last one whose log contradicted this member's.
-
   std::vector<Envelope> released_;  // Messages whose writes are durable; sent by the next turn.
 
   bool sent_ = false;     // This turn must end with PeerPort::Flush().

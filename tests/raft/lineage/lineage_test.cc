@@ -115,6 +115,7 @@ TEST(Lineage, AnEmptyMemberKeepsToTheFirstHistoryAndPassesNothingOn) {
   EXPECT_FALSE(tracker.Accept(NodeId{3}, TrackerOf(OneTerm(3, 8), 3).Describe()).ok());
   EXPECT_FALSE(tracker.MayElect(Candidate(0, 0)));
   EXPECT_EQ(tracker.Describe(), Lineage());
+  EXPECT_TRUE(tracker.splits().empty());
 }
 
 TEST(Lineage, OnlyASplitFromASilentNonMemberExpires) {
@@ -139,16 +140,35 @@ TEST(Lineage, AnAppendContradictsOnlyCommittedEntries) {
   Log leader = OneTerm(3, 7);
   AddTerm(leader, 2, 1, 8);
   const AppendRequest append{.previous = leader[2].id, .entries = {leader[3]}, .commit = {}};
-  EXPECT_FALSE(TrackerOf(OneTerm(5, 7), 3).Contradicts(append));
-  EXPECT_TRUE(TrackerOf(OneTerm(5, 7), 4).Contradicts(append));
+  EXPECT_FALSE(TrackerOf(OneTerm(5, 7), 3).IsForeignLeader(NodeId{2}, Term{2}, &append));
+  EXPECT_TRUE(TrackerOf(OneTerm(5, 7), 4).IsForeignLeader(NodeId{2}, Term{2}, &append));
 }
 
 TEST(Lineage, AnAppendAfterTheSameTermAndIndexOfAnotherLeaderContradicts) {
   const Log log = OneTerm(3, 7);
   AppendRequest append{.previous = log.back().id, .entries = {}, .commit = {}};
   append.previous_nonce = TrackerOf(log, 3).NonceOf(Term{1});
-  EXPECT_FALSE(TrackerOf(log, 3).Contradicts(append));
-  EXPECT_TRUE(TrackerOf(OneTerm(3, 8), 3).Contradicts(append));
+  EXPECT_FALSE(TrackerOf(log, 3).IsForeignLeader(NodeId{2}, Term{2}, &append));
+  EXPECT_TRUE(TrackerOf(OneTerm(3, 8), 3).IsForeignLeader(NodeId{2}, Term{2}, &append));
+}
+
+TEST(Lineage, TheHeartbeatsOfALeaderThatContradictedAreForeignForItsTerm) {
+  LineageTracker tracker = TrackerOf(OneTerm(3, 7), 3);
+  const AppendRequest append{.previous = {}, .entries = OneTerm(1, 8), .commit = {}};
+  ASSERT_TRUE(tracker.IsForeignLeader(NodeId{2}, Term{1}, &append));
+  tracker.ResetIfEmpty({});
+  EXPECT_TRUE(tracker.IsForeignLeader(NodeId{2}, Term{1}, nullptr));
+  EXPECT_FALSE(tracker.IsForeignLeader(NodeId{2}, Term{2}, nullptr));
+}
+
+TEST(Lineage, AnEmptyMemberFollowsALeaderThatContradictedOnlyWhatItHasForgotten) {
+  LineageTracker tracker = TrackerOf({}, 0, TrackerOf(OneTerm(3, 7), 3).known());
+  const Log founded = OneTerm(1, 8);
+  const AppendRequest append{.previous = {}, .entries = founded, .commit = {}};
+  ASSERT_TRUE(tracker.IsForeignLeader(NodeId{2}, Term{1}, &append));
+  tracker.ResetIfEmpty(TrackerOf(founded, 1).Describe());
+  EXPECT_FALSE(tracker.IsForeignLeader(NodeId{2}, Term{1}, nullptr));
+  EXPECT_FALSE(tracker.IsForeignLeader(NodeId{2}, Term{1}, &append));
 }
 
 }  // namespace
