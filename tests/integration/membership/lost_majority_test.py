@@ -1,8 +1,9 @@
 """Faults beyond a minority: all members crash, or a majority starts on empty or older disks."""
-# ctest: TIER ci SECONDS 170
+# ctest: TIER ci SECONDS 180
 
 import os
 import shutil
+import signal
 
 from harness import suite
 from harness.cluster import Cluster, cairnd_from_environment, wait_for, wait_for_log
@@ -186,6 +187,25 @@ class EmptyDisksTest(LostMajorityCase):
             node.start()
         self.cluster.wait_ready()
         self.assertEqual(local_keys(last), [])
+
+    def test_a_member_that_remembers_the_emptied_cluster_follows_the_first_leader_of_the_new_one(self):
+        follower, late, leader = nodes = self.start_with_data()
+        wipe(late)
+        self.assert_refuses(late)
+        wipe(follower, leader)
+        # With these timeouts the streams outlast the pause, so the first append arrives before the survey's responses.
+        late.extra = leader.extra = ["--election-timeout=20000"]
+        follower.extra = ["--election-timeout=50000"]
+        logged = len(leader.log_text())
+        start_listening(late, leader)
+        wait_for(lambda: "connected to member" in leader.log_text()[logged:], "the stream")
+        late.signal(signal.SIGSTOP)
+        follower.start()
+        wait_for(lambda: leader.metric("etcd_server_has_leader") == 1, "the election", 120)
+        late.signal(signal.SIGCONT)
+        self.cluster.wait_ready()
+        for node in nodes:
+            self.assertNotIn("split history", node.log_text())
 
     def test_an_empty_majority_stops_for_good_when_the_survivor_returns(self):
         survivor, *lost = self.start_with_data()
