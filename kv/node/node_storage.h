@@ -71,6 +71,7 @@ class NodeStorage {
 
  private:
   [[nodiscard]] bool AwaitsSnapshot() ABSL_LOCKS_EXCLUDED(mu_);
+
   const Settings& settings_;
   Bootstrap bootstrap_;  // From the flags, or from the cluster that this member joins.
 
