@@ -18,6 +18,7 @@
 #include "kv/config/urls.h"
 #include "raft/base/assert.h"
 #include "raft/base/join_text.h"
+#include "raft/base/saved_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -98,8 +99,10 @@ std::string VariableOf(Environment environment, std::string_view name) {
 // As in Bitnami's image, the file that NAME_FILE names takes precedence. Nullopt if the value is empty.
 std::optional<bool> SwitchVariable(Environment environment, const std::string& name) {
   std::string text = VariableOf(environment, name);
-  if (const std::string file = VariableOf(environment, name + "_FILE"); !file.empty())
-    text = ReadSettingsFile(file).value_or(text);
+  if (const std::string file = VariableOf(environment, name + "_FILE"); !file.empty()) {
+    if (const absl::StatusOr<std::string> bytes = ReadSettingsFile(file); bytes.ok())
+      text = DecodeText(*bytes).value_or(text);
+  }
   text = absl::AsciiStrToLower(std::string(TrimQuotes(text)));
   if (text.empty()) return std::nullopt;
   return text == "yes" || text == "true" || text == "1";

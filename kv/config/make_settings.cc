@@ -445,7 +445,7 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
 // REQUIRES: the member has no data.
 absl::Status CheckFirstStart(const FlagValues& flags, const Settings& settings,
                              const std::function<bool(const std::string&)>& has_data) {
-  CAIRN_RETURN_IF_ERROR(CheckNewDirectories(flags));
+  CAIRN_RETURN_IF_ERROR(CheckNewNames(flags));
   if (settings.joins) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(CheckIgnoredBeforeFounding(flags, settings, has_data));
   // A self-managed member learns later whether it founds a cluster.

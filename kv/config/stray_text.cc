@@ -76,9 +76,17 @@ absl::Status CheckProtectingValues(const FlagValues& flags) {
   return CheckValue("archive", TrimQuotes(flags.Text("archive", "")));  // ParseObjectUrl() trims it too.
 }
 
-absl::Status CheckNewDirectories(const FlagValues& flags) {
-  CAIRN_RETURN_IF_ERROR(CheckValue("data-dir", flags.Text("data-dir", "")));
-  return CheckValue("wal-dir", flags.Text("wal-dir", ""));
+absl::Status CheckNewNames(const FlagValues& flags) {
+  for (const std::string_view flag : {"data-dir", "wal-dir", "name"})
+    CAIRN_RETURN_IF_ERROR(CheckValue(flag, flags.Text(flag, "")));
+  for (const std::string& output : SplitAtCommas(flags.Text("log-outputs", "")))
+    CAIRN_RETURN_IF_ERROR(CheckValue("log-outputs", output));
+  for (const std::string_view flag :
+       {"data-dir", "wal-dir", "backup-dir", "archive", "audit-log", "log-outputs"}) {
+    if (const std::string path = flags.Text(flag, ""); path.starts_with('~') || path.starts_with('$'))
+      return StrayText(flag, path, "but only a shell expands ~ and $; write the path out");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::kv

@@ -17,8 +17,7 @@ bool HasComment(std::string_view text);
 
 // InvalidArgument if a setting that protects data would be accepted with such text, and miss its purpose.
 absl::Status CheckProtectingValues(const FlagValues& flags);
-// The same for the member's directories. REQUIRES: it has no data, since a directory in use may have any
-// name.
-absl::Status CheckNewDirectories(const FlagValues& flags);
+// The same for the member's name and paths. REQUIRES: it has no data, since one in use may be anything.
+absl::Status CheckNewNames(const FlagValues& flags);
 
 }  // namespace cairn::kv

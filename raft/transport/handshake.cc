@@ -39,7 +39,8 @@ absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const
   if (hello.cluster != self.cluster) {
     return absl::FailedPreconditionError(fmt::format(
         "member {:x} belongs to cluster {:x} and member {:x} to cluster {:x}: the peer URLs of one of "
-        "them lead to the wrong cluster, or its data directory is another cluster's",
+        "them lead to the wrong cluster, its data directory is another cluster's, or they first started with "
+        "different values of --initial-cluster or --initial-cluster-token",
         hello.member, hello.cluster, self.self, self.cluster));
   }
   if (hello.is_too_old) {

@@ -14,6 +14,7 @@
 #include "kv/auth/password.h"
 #include "kv/config/environment.h"
 #include "kv/config/security_settings.h"
+#include "kv/config/settings_text.h"
 #include "kv/config/stray_text.h"
 #include "kv/membership/join_credentials.h"
 #include "kv/model/errors.h"
@@ -86,7 +87,7 @@ class RootPassword final : public AuthGate {
   struct Options {
     std::string password;
     std::string_view setting;  // Where the password comes from, for messages.
-    bool may_have_comment = false;
+    bool is_from_variable = false;
   };
 
   RootPassword(const PartContext& member, Options options)
@@ -160,7 +161,14 @@ class RootPassword final : public AuthGate {
           fmt::format("{}: the password begins or ends with a space or an invisible character; remove it",
                       options_.setting));
     }
-    if (!options_.may_have_comment || !HasComment(options_.password)) return absl::OkStatus();
+    if (!options_.is_from_variable) return absl::OkStatus();
+    if (TrimQuotes(options_.password) != options_.password) {
+      return absl::FailedPreconditionError(
+          fmt::format("{}: the password is in quotes; remove them, or use --root-password-file if they are a "
+                      "part of the password",
+                      options_.setting));
+    }
+    if (!HasComment(options_.password)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("{}: the password seems to end in a comment; give that a line of its own, or use "
                     "--root-password-file if the # is a part of the password",
@@ -233,7 +241,7 @@ absl::StatusOr<std::unique_ptr<Part>> MakeFromVariables(const PartContext& membe
       member,
       RootPassword::Options{.password = *password,
                             .setting = "ETCD_ROOT_PASSWORD",
-                            .may_have_comment = Getenv("ETCD_ROOT_PASSWORD_FILE").value_or("").empty()});
+                            .is_from_variable = Getenv("ETCD_ROOT_PASSWORD_FILE").value_or("").empty()});
 }
 
 }  // namespace

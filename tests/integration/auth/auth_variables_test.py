@@ -78,6 +78,8 @@ class AuthVariablesTest(unittest.TestCase):
                     self.assertIn("begins or ends with a space", node.start_refused()[1])
         with variables(ETCD_ROOT_PASSWORD=f"{PASSWORD} # of root"):
             self.assertIn("end in a comment", node.start_refused()[1])
+        with variables(ETCD_ROOT_PASSWORD=f'"{PASSWORD}"'):
+            self.assertIn("is in quotes", node.start_refused()[1])
         node.extra = [f"--root-password-file={file}"]
         self.assertIn("--root-password-file: the password", node.start_refused()[1])
         file.write_text(PASSWORD + "\n")

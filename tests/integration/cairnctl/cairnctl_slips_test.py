@@ -159,6 +159,8 @@ class SlipsTest(EverydayTest):
                            ("--endpoints 127.0.0.1:2379 127.0.0.1:22379 del zone", 1), ("lease kv revoke 1f", 1),
                            ("--lease put 1f k v", 1), ("del config --prev-kv true", 128), ("del --debug false zone", 128),
                            ("del --endpoints 127.0.0.1:2379 127.0.0.1:22379 zone", 128),
+                           ("del app/ \u2013prefix", 128), ("get app/ \u2013prefix", 128), ("get config --keys-only true", 128),
+                           ("role grant-permission reader read app/ \u2013prefix", 128),
                            (f"undo app/a --to {self.names['FIRST']} --yes true", 128)):
             self.sh(f"cairnctl {line}", code=code)
         self.sh("cairnctl '' endpoint health")

@@ -477,11 +477,13 @@ class CairnctlCommandsTest(unittest.TestCase):
         self.assertEqual(load(clean.replace("\n", "\r\n").encode("utf-16")), (['"é" '.encode(), b""], ""))
         for data, cause in ((clean.encode("latin-1"), "not UTF-8"),
                             (clean.replace("\n", "\r").encode(), "carriage return"), (b'k\t"{""a"":1}"', "spreadsheet"),
-                            (b"k\tv\tnote", "columns"), (b"k\tv\t\r\n", "columns")):
+                            (b"k\tv\tnote", "columns"), (b"k\tv\t\r\n", "columns"),
+                            ("k\u00a0\tv".encode(), "around its key")):
             stored, error = load(b"saved/first\tv\n" + data, code=128)
             self.assertEqual(stored, [])
             self.assertRegex(error, f"line 2 .*{cause}")
         self.assertIn("line 2 is a title row", load(b"\r\nKey\tValue\r\nsaved/a\tv\r\n", code=128)[1])
+        self.assertIn("line 1 is a title row", load(b"# key\tValue \nsaved/a\tv\n", code=128)[1])
         self.assertIn("line 3 is a title row", load(b"Settings export\t\n\t\nkey\tvalue\nsaved/a\tv\n", code=128)[1])
         self.assertEqual(load(b"saved/a\t\xff\t\0\r\n", "--raw")[0], [b"\xff\t\0\r"])
         self.assertEqual(self.out("txn", stdin="\ufeff\r\nput saved/t v\r\n\r\n\r\n"), "SUCCESS\n\nOK\n")

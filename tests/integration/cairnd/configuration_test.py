@@ -132,7 +132,8 @@ class ConfigurationTest(unittest.TestCase):
                 ("audit-log", "stderr # for journald", "comment"), ("host-whitelist", "localhost # not a.test, *", "comment"),
                 ("archive", "archive # shared", "comment"), ("backup-dir", "'backups'", "quotes"),
                 ("data-dir", "data # on the volume", "comment"), ("data-dir", "data\r", "invisible"),
-                ("wal-dir", "wal ", "space")):
+                ("wal-dir", "wal ", "space"), ("name", "n1 # first", "comment"), ("log-outputs", '"stderr"', "quotes"),
+                ("data-dir", "~/cairn", "shell"), ("backup-dir", "$HOME/backups", "shell")):
             with self.subTest(flag, value=value):
                 variable = "ETCD_" + flag.upper().replace("-", "_")
                 self.assertRegex(self.refusal(**{variable: value}), f"--{flag} has the value .*{cause}")

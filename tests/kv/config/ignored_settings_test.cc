@@ -2,12 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <string>
 #include <vector>
 
 #include "kv/config/make_settings.h"
 #include "kv/config/program_name.h"
 #include "raft/base/status.h"
+#include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv {
 namespace {
@@ -107,6 +109,16 @@ TEST(IgnoredSettings, OtherProgramsVariablesAndSettingsInForceStopNothing) {
             "");
   EXPECT_EQ(StartError({.variables = "ETCD_ROOT_PASSWORD=p ETCD_ROOT_PASSWD=p"}), "");
   EXPECT_EQ(StartError({.flags = "--client-cert-auth --client-cert-auth=false"}), "");
+}
+
+TEST(IgnoredSettings, ASwitchInAFileMayHaveAByteOrderMark) {
+  const TempDirectory directory;
+  const std::string file = directory.path() + "/switch";
+  const GivenSettings given{.variables = "ETCD_CLIENT_CERT_AUTH_FILE=" + file};
+  std::ofstream(file) << "\ufefffalse\r\n";
+  EXPECT_EQ(StartError(given), "");
+  std::ofstream(file) << "\ufefftrue\r\n";
+  EXPECT_THAT(StartError(given), HasSubstr("ETCD_CLIENT_CERT_AUTH_FILE"));
 }
 
 }  // namespace

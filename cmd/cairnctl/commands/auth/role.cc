@@ -123,6 +123,7 @@ absl::Status RunRoleGrantPermission(CommandContext& context, const Arguments& ar
     return BadArguments("invalid permission type: " + arguments[1]);
   }
   CAIRN_RETURN_IF_ERROR(flags.Parse(std::span(arguments).subspan(2)));
+  CAIRN_RETURN_IF_ERROR(RejectAccidentalRange(context.flags(), 2));
   CAIRN_RETURN_IF_ERROR(context.Prepare());
   authpb::Permission permission;
   permission.set_permtype(type);

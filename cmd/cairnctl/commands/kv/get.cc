@@ -166,6 +166,7 @@ class RangePrinter {
 
 absl::Status RunGet(CommandContext& context, const Arguments& arguments, const GetCommandFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(pb::RangeRequest request, flags.request.Request(arguments));
+  CAIRN_RETURN_IF_ERROR(RejectAccidentalRange(context.flags()));
   CAIRN_RETURN_IF_ERROR(CheckGetOutput(context.options().format, flags));
   return RangePrinter(context, flags, std::move(request)).Run();
 }

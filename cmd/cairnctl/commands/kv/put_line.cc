@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <string>
 
+#include "kv/config/settings_text.h"
+#include "kv/config/stray_text.h"
 #include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
@@ -36,17 +38,19 @@ absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, Input
   if (IsInQuotes(put.key) || HasDoubledQuotes(put.value)) {
     return absl::InvalidArgumentError("is quoted as by a spreadsheet: export it without quoting");
   }
-  if (put.key.front() == ' ' || put.key.back() == ' ')
-    return absl::InvalidArgumentError("has spaces around its key");
+  if (kv::HasInvisibleEdge(put.key))
+    return absl::InvalidArgumentError("has spaces or invisible characters around its key");
   return put;
 }
 
 bool IsTitleRow(const PutLine& put) {
   constexpr std::string_view kKeyTitles[] = {"key",     "keys",      "name",    "path",
                                              "setting", "parameter", "property"};
-  const std::string value = absl::AsciiStrToLower(std::string(put.value));
-  return (value == "value" || value == "values") &&
-         std::ranges::count(kKeyTitles, absl::AsciiStrToLower(std::string(put.key))) > 0;
+  const auto title = [](std::string_view cell) {
+    return absl::AsciiStrToLower(std::string(kv::TrimSpace(cell.substr(cell.starts_with('#') ? 1 : 0))));
+  };
+  const std::string value = title(put.value);
+  return (value == "value" || value == "values") && std::ranges::contains(kKeyTitles, title(put.key));
 }
 
 }  // namespace cairn::ctl

@@ -10,6 +10,7 @@
 #include "kv/client/kv.h"
 #include "kv/client/server_error.h"
 #include "raft/base/status.h"
+#include "raft/utf8/utf8.h"
 
 namespace cairn::ctl {
 namespace {
@@ -17,6 +18,13 @@ namespace {
 constexpr char kPrefixAndFromKey[] = "`--prefix` and `--from-key` cannot be set at the same time, choose one";
 constexpr char kTooManyArguments[] =
     "too many arguments, only accept one argument when `--prefix` or `--from-key` is set";
+
+// The block from U+2000 holds the dashes, curly quotes and spaces that web pages and word processors insert.
+bool BeginsLikeNoKey(std::string_view word) {
+  const char32_t first = DecodeUtf8(word).second;
+  return (first >= U'\u2000' && first <= U'\u206f') ||
+         std::u32string_view(U"#;\u00a0\u2212\u3000\ufeff").contains(first);
+}
 
 absl::StatusOr<pb::RangeRequest::SortOrder> SortOrder(const std::string& text) {
   const std::string order = absl::AsciiStrToUpper(text);
@@ -197,13 +205,19 @@ absl::StatusOr<pb::MemberListRequest> MemberListFlags::Request() const {
   return request;
 }
 
-// `KEY --prev-kv true` would select all keys from KEY to "true", and `--endpoints A B KEY` those from B to
-// KEY. A user who means such a bound can put it elsewhere.
-absl::Status RejectAccidentalRange(const FlagSet& given) {
+// `KEY --prev-kv true` would select all keys from KEY to "true", `--endpoints A B KEY` those from B to KEY,
+// and a pasted `KEY –prefix` nearly all from KEY on. A user who means such a bound can put it elsewhere.
+absl::Status RejectAccidentalRange(const FlagSet& given, std::size_t key) {
   const std::vector<std::string>& arguments = given.parsed().arguments;
-  if (arguments.size() != 2) return absl::OkStatus();
+  if (arguments.size() != key + 2) return absl::OkStatus();
+  if (given.parsed().before_dashes == arguments.size() && BeginsLikeNoKey(arguments.back())) {
+    return BadArguments(fmt::format(
+        "{} would be the end of a range of keys, but begins like a comment or pasted text: retype "
+        "the line, or put -- before the keys",
+        Quoted(arguments.back())));
+  }
   for (const FlagSet::Flag& flag : given.flags()) {
-    if (!flag.next_argument) continue;
+    if (!flag.next_argument || *flag.next_argument < key) continue;
     const std::string& next = arguments[*flag.next_argument];
     const std::string word = absl::AsciiStrToLower(next);
     const bool is_on = word == "true" || word == "yes";

@@ -75,8 +75,9 @@ struct KeySpan {
 KeySpan PrefixSpan(const std::string& key);
 KeySpan FromKeySpan(const std::string& key);
 
-// Rejects a command line whose two arguments make a range only because a flag's value is misplaced.
-absl::Status RejectAccidentalRange(const FlagSet& given);
+// Rejects a command line whose last two arguments make a range only by a slip. `key` is the index of the
+// first of them.
+absl::Status RejectAccidentalRange(const FlagSet& given, std::size_t key = 0);
 
 // Whether a request was rejected for its size or its number of operations.
 bool ExceedsMemberLimits(const absl::Status& status);

@@ -107,6 +107,8 @@ absl::StatusOr<std::vector<std::string>> ParseFlags(Flags& flags, const std::vec
   flags.AddTo(set);
   absl::StatusOr<FlagSet::Parsed> parsed = set.Parse({words.begin() + 1, words.end()});
   if (!parsed.ok()) return BadInput(fmt::format("invalid txn request: {}", line));
+  if (words.front() != "put" && !(words.front() == "del" && set.IsSet("range")))
+    CAIRN_RETURN_IF_ERROR(RejectAccidentalRange(set));
   return std::move(parsed->arguments);
 }
 
@@ -222,7 +224,9 @@ absl::StatusOr<std::vector<std::string>> SplitArguments(std::string_view line) {
   while (!line.empty()) {
     if (absl::ascii_isspace(line[0])) {
       line.remove_prefix(1);
-    } else if (line[0] == '"') {
+      continue;
+    }
+    if (line[0] == '"') {
       std::string word;
       if (!TakeQuoted(line, word)) return BadInput(fmt::format("bad quoted string: {}", line));
       words.push_back(std::move(word));
@@ -237,6 +241,9 @@ absl::StatusOr<std::vector<std::string>> SplitArguments(std::string_view line) {
       words.emplace_back(line.substr(0, end));
       line.remove_prefix(end);
     }
+    // As another word, the rest of `del "a";` would be the end of a range.
+    if (!line.empty() && !absl::ascii_isspace(line[0]))
+      return BadInput(fmt::format("text follows a closing quote without a space: {}", line));
   }
   return words;
 }
@@ -288,6 +295,8 @@ absl::StatusOr<pb::RequestOp> ParseRequest(std::string_view line) {
     DelFlags flags;
     CAIRN_ASSIGN_OR_RETURN(const auto arguments, ParseFlags(flags, words, line));
     CAIRN_ASSIGN_OR_RETURN(*op.mutable_request_delete_range(), flags.Request(arguments));
+  } else if (ParseComparison(line).ok()) {
+    return BadInput(fmt::format("invalid txn request: {} (an empty line has ended the comparisons)", line));
   } else {
     return BadInput(fmt::format("invalid txn request: {}", line));
   }

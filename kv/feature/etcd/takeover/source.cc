@@ -9,11 +9,11 @@
 #include "kv/auth/password.h"
 #include "kv/client/failure.h"
 #include "kv/client/tls_identity.h"
+#include "kv/config/settings_text.h"
 #include "kv/model/errors.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/tls/dial_credentials.h"
 #include "kv/tls/dial_protocol.h"
-#include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/thread/thread.h"
 
@@ -22,9 +22,14 @@ namespace {
 
 absl::StatusOr<std::string> ReadPassword(const std::string& path) {
   if (path.empty()) return std::string();
-  const absl::StatusOr<std::string> text = files::ReadAll(path);
+  const absl::StatusOr<std::string> text = ReadSettingsFile(path);
   if (!text.ok()) return Annotate(text.status(), "--follow-etcd-password-file");
-  return auth::PasswordIn(*text);
+  std::string password = auth::PasswordIn(*text);
+  if (password.empty() || password.find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos) {
+    return absl::FailedPreconditionError(
+        fmt::format("--follow-etcd-password-file {}: it must hold one line in UTF-8", path));
+  }
+  return password;
 }
 
 absl::StatusOr<client::TlsCredentials> DialCredentialsOf(

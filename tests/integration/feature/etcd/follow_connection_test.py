@@ -62,6 +62,25 @@ class FollowConnection(unittest.TestCase):
         flags = [flag for flag in follow_flags(etcd) if not flag.startswith("--follow-etcd-key")]
         self.assertEqual(outcome(self.follow(*flags, f"--follow-etcd-key={pipe}").Put, key=b"k"), "OK")
 
+    def test_the_password_may_come_from_a_pipe(self):
+        etcd, _ = self.etcd_with_auth()
+        self.secret.unlink()
+        os.mkfifo(self.secret)
+        threading.Thread(target=self.secret.write_text, args=[password("root")], daemon=True).start()
+        self.cluster = Cluster(cairnd_from_environment(), 1, [*FAST, *follow_flags(etcd), *self.login_flags])
+        self.addCleanup(self.cluster.close)
+        [node] = self.cluster.nodes
+        node.start()
+        wait_for(lambda: outcome(Rpc(node.client).Authenticate, name="root", password=password("root")) == "OK", "a login")
+
+    def test_a_password_file_that_is_not_one_line_is_named(self):
+        etcd, _ = self.etcd_with_auth()
+        cluster = Cluster(cairnd_from_environment(), 1, [*follow_flags(etcd), *self.login_flags])
+        self.addCleanup(cluster.close)
+        for content in (b"", b"\nsecret\n", "secret".encode("utf-16")):
+            self.secret.write_bytes(content)
+            self.assertIn("must hold one line", cluster.nodes[0].start_refused()[1])
+
     def test_its_certificate_is_lent_to_no_client_without_one(self):
         etcd = self.enterContext(TlsCluster(1, binary=ETCD))
         unguarded = Cluster(cairnd_from_environment(), 1, follow_flags(etcd))

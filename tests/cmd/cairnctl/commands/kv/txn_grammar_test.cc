@@ -84,9 +84,22 @@ TEST(Request, RejectsInvalidLines) {
   const auto error = [](const char* line) { return std::string(MessageOf(ParseRequest(line).status())); };
   EXPECT_EQ(error("put"), "invalid txn compare request: put");
   EXPECT_EQ(error("bogus x"), "invalid txn request: bogus x");
+  EXPECT_EQ(error(R"(mod("a") = "1")"),
+            R"(invalid txn request: mod("a") = "1" (an empty line has ended the comparisons))");
   EXPECT_EQ(error("get a --bogus"), "invalid txn request: get a --bogus");
   EXPECT_EQ(error("put only-a-key"), "invalid txn request: put only-a-key (no value)");
   EXPECT_EQ(ExitCodeOf(ParseRequest("del a --from-key --prefix").status()), kBadArguments);
+}
+
+TEST(Request, ASlipMakesNoRange) {
+  for (const char* line : {"del a --prev-kv true", R"(del "a";)", R"(del "a/"b)", "del 'o'brien'", "del a ;",
+                           "del a \u2013prefix", "del a \u00a0", "del a #old", "get a \u2014prefix"})
+    EXPECT_FALSE(ParseRequest(line).ok()) << line;
+  EXPECT_EQ(ParseRequest("del -- ! #")->request_delete_range().range_end(), "#");
+  EXPECT_EQ(ParseRequest("del --range ! #")->request_delete_range().range_end(), "#");
+  EXPECT_EQ(ParseRequest(R"(del a "\x00")")->request_delete_range().range_end(), std::string(1, '\0'));
+  EXPECT_EQ(ParseRequest("put a --prev-kv true")->request_put().value(), "true");
+  EXPECT_EQ(ParseRequest("put a #1")->request_put().value(), "#1");
 }
 
 TEST(Txn, HasThreePartsThatEndWithAnEmptyLine) {
