@@ -26,7 +26,7 @@ class ScriptedHost:
     def __init__(self, *shares):
         self.shares = list(shares) or [0]
 
-    def wait_for_disk(self):
+    def wait_for_disk(self, seconds):
         pass
 
     def disturbance_of(self, work):

@@ -39,15 +39,15 @@ class Host:
         own = os.times()
         return (ticks[0] + ticks[1] + ticks[7]) / os.sysconf("SC_CLK_TCK") - own.user - own.children_user
 
-    def wait_for_disk(self) -> None:
-        """Writing back or discarding the last cluster's data slows the syncs of the next one. Gives up after half a minute."""
+    def wait_for_disk(self, seconds: float) -> None:
+        """Writing back or discarding the last cluster's data slows the syncs of the next one. Gives up after `seconds`."""
         os.sync()
         with tempfile.TemporaryFile(buffering=0) as file:
             def append() -> None:
                 file.write(b"x" * 4096)
                 os.fdatasync(file)
 
-            for _ in range(30):
+            for _ in range(int(seconds)):
                 syncs = sorted(timed(append) for _ in range(20))
                 self.fastest_sync = min(self.fastest_sync, statistics.median(syncs))
                 if syncs[-2] < 5 * self.fastest_sync + 0.001:
@@ -79,7 +79,7 @@ class Runner:
         turns: list[tuple[Turn, list[Figure]]] = [(Turn(server, self.settings, seed=1000 * number), []) for server in servers]
         disturbance = 0.0
         for turn, figures in turns[::-1 if number % 2 else 1]:
-            self.host.wait_for_disk()
+            self.host.wait_for_disk(30 * self.settings.scale)
             disturbance = max(disturbance, self.host.disturbance_of(lambda: figures.extend(trial.measure(turn))))
         return turns, disturbance
 
