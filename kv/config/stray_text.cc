@@ -83,8 +83,10 @@ absl::Status CheckNewNames(const FlagValues& flags) {
     CAIRN_RETURN_IF_ERROR(CheckValue("log-outputs", output));
   for (const std::string_view flag :
        {"data-dir", "wal-dir", "backup-dir", "archive", "audit-log", "log-outputs"}) {
-    if (const std::string path = flags.Text(flag, ""); path.starts_with('~') || path.starts_with('$'))
-      return StrayText(flag, path, "but only a shell expands ~ and $; write the path out");
+    // Other variables pass, because working setups have copied "${name}.etcd" from etcd's help.
+    const std::string path = flags.Text(flag, "");
+    if (path.starts_with('~') || path.starts_with("$HOME") || path.starts_with("${HOME}"))
+      return StrayText(flag, path, "but only a shell expands ~ and $HOME; write the path out");
   }
   return absl::OkStatus();
 }

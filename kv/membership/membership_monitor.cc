@@ -64,7 +64,7 @@ absl::Status MembershipMonitor::CheckNotRemoved() {
   if (database_.members()->WasRemoved(self)) {
     reason = fmt::format(
         "member {:x} was removed from cluster {:x}: to use its machine again, add a member and start it with "
-        "an empty data directory",
+        "an empty data directory and --initial-cluster-state=existing",
         self, directory_.identity().cluster);
   } else {
     const absl::MutexLock lock(&removal_mu_);

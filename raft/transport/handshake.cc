@@ -73,7 +73,7 @@ absl::Status CheckHello(const HandshakeIdentity& self, const Hello& hello, const
   if (known.removed) {
     return absl::PermissionDeniedError(fmt::format(
         "member {:x} was removed from cluster {:x}: to use its machine again, add a member and start it with "
-        "an empty data directory",
+        "an empty data directory and --initial-cluster-state=existing",
         hello.member, self.cluster));
   }
   if (known.incarnation && *known.incarnation != hello.incarnation)

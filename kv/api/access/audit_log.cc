@@ -9,6 +9,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <filesystem>
 #include <map>
 #include <mutex>
 #include <nlohmann/json.hpp>
@@ -17,6 +18,7 @@
 
 #include "kv/model/text.h"
 #include "kv/telemetry/log/log.h"
+#include "raft/base/files.h"
 #include "raft/base/join_text.h"
 #include "raft/base/status.h"
 #include "raft/json/json.h"
@@ -71,11 +73,20 @@ void FormatAuditRecord(std::string& lines, const AuditRecord& record) {
   lines += "}\n";
 }
 
+// A full disk or a crash can leave a part of a record, which would make the next one unreadable too.
+bool EndsWithinALine(const std::string& output) {
+  std::error_code error;  // Also set for anything but a regular file.
+  const std::uintmax_t size = std::filesystem::file_size(output, error);
+  std::string last;
+  return !error && size > 0 && files::ReadAt(output, size - 1, 1, last).ok() && last != "\n";
+}
+
 }  // namespace
 
 class AuditLog::Output {
  public:
-  Output(std::string name, std::size_t backlog_bytes) : name_(std::move(name)), limit_(backlog_bytes) {}
+  Output(std::string name, std::size_t backlog_bytes)
+      : name_(std::move(name)), limit_(backlog_bytes), queue_(EndsWithinALine(name_) ? "\n" : "") {}
 
   void Append(const AuditRecord& record, const std::string& lines) {
     const std::scoped_lock lock(mu_);

@@ -112,7 +112,7 @@ TEST(IgnoredSettings, OtherProgramsVariablesAndSettingsInForceStopNothing) {
 }
 
 TEST(IgnoredSettings, ASwitchInAFileMayHaveAByteOrderMark) {
-  const TempDirectory directory;
+  const test::TempDirectory directory;
   const std::string file = directory.path() + "/switch";
   const GivenSettings given{.variables = "ETCD_CLIENT_CERT_AUTH_FILE=" + file};
   std::ofstream(file) << "\ufefffalse\r\n";

@@ -82,6 +82,9 @@ class Replacer {
     CAIRN_ASSIGN_OR_RETURN(const ReplacePlan plan, planner_.Next(members, [this](const pb::Member& member) {
       return IsHealthy(member);
     }));
+    // A missing name must be found before the membership changes.
+    if (plan.step == ReplaceStep::kFreeUrl || plan.step == ReplaceStep::kAddLearner)
+      CAIRN_RETURN_IF_ERROR(NameFor(plan).status());
     switch (plan.step) {
       case ReplaceStep::kFreeUrl:
         PrintIfChanged(step_, fmt::format("{} gives up its URL {}", NameAndId(plan.old_member), url_));
@@ -92,7 +95,6 @@ class Replacer {
                                   .status());
         return Next::kNow;
       case ReplaceStep::kAddLearner:
-        CAIRN_RETURN_IF_ERROR(NameFor(plan).status());  // Validate before adding the learner.
         PrintIfChanged(step_, fmt::format("adding a learner at {} for {}", url_, NameAndId(plan.old_member)));
         CAIRN_RETURN_IF_ERROR(
             cluster.MemberAdd({url_}, kv::client::MemberKind::kLearner, context_.call_options()).status());
@@ -117,6 +119,9 @@ class Replacer {
   absl::StatusOr<std::string> NameFor(const ReplacePlan& plan) const {
     const std::string& name = name_.empty() ? plan.old_member.name() : name_;
     if (IsPlainName(name)) return name;
+    if (name.empty())
+      return BadArguments(
+          "the old member has never started, and has no name: give the new one's with --name");
     return BadArguments(fmt::format(
         "{} is no name for the new member: give it one of letters and digits with --name", Quoted(name)));
   }

@@ -40,6 +40,16 @@ class AuditFile : public ::testing::Test {
   const std::string folder_ = directory_.path() + "/logs";
 };
 
+TEST_F(AuditFile, ATornRecordOfAnEarlierProcessKeepsItsLine) {
+  std::filesystem::create_directory(folder_);
+  std::ofstream(folder_ + "/audit") << R"({"time":)";
+  for (int start = 0; start < 2; ++start) Open(1 << 20)->Append({.method = "Put", .user = "ann"});
+  std::ifstream file(folder_ + "/audit");
+  std::vector<bool> is_json;
+  for (std::string line; std::getline(file, line);) is_json.push_back(nlohmann::json::accept(line));
+  EXPECT_EQ(is_json, (std::vector{false, true, true}));
+}
+
 TEST_F(AuditFile, AFloodOfDenialsIsCountedAndHidesNobody) {
   auto log = Open(1 << 20);
   for (int i = 0; i < 5000; ++i) {
