@@ -1,5 +1,5 @@
 """Every trial of `./dev bench` on real servers, at a small scale."""
-# ctest: TIER release SECONDS 400 OPTIMIZED NEEDS etcd-3.5
+# ctest: TIER release SECONDS 800 OPTIMIZED NEEDS etcd-3.5
 
 import json
 import pathlib

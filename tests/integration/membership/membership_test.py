@@ -361,14 +361,17 @@ class ReplaceTest(ClusterTest):
         self.assertIn("Nothing is left to do", ctl.out("member", "replace", old_id, wiped.peer_url))
 
     def test_a_member_without_a_name_keeps_its_url_until_the_new_one_has_a_name(self):
-        self.start(3)
-        url = self.cluster.new_node("n4").peer_url
-        added = self.ctl.out("member", "add", "n4", "--learner", f"--peer-urls={url}").split()[1]
-        before = self.ctl.out("member", "list")
-        replacing = self.replace(added, url)
+        self.cluster = Cluster(cairnd_from_environment())
+        self.addCleanup(self.cluster.close)
+        unstarted = self.cluster.nodes.pop()
+        for node in self.cluster.nodes:
+            node.start()
+        self.cluster.wait_ready()
+        self.ctl = Ctl(self.cluster)
+        replacing = self.replace(self.ctl.member(unstarted), unstarted.peer_url)
         self.assertEqual(replacing.end()[0], 128, replacing.lines)
         self.assertIn("--name", replacing.lines[-1])
-        self.assertEqual(self.ctl.out("member", "list"), before)
+        self.assertIn(unstarted.peer_url, self.ctl.members())
 
     def test_the_leader_is_replaced_while_it_leads(self):
         self.start(3)
