@@ -173,6 +173,17 @@ TEST_F(LessorTest, ARenewalBeyondTheSlackWaitsForItsCommitButNotForTheApplier) {
   EXPECT_EQ(Turn(), "3600000");
 }
 
+TEST_F(LessorTest, AnUncommittedRenewalBeyondTheSlackIsNotPromised) {
+  Grant(1, 3'600'000, 3600);
+  time_ = ClusterTime{now_ = 1'200'000};
+  EXPECT_EQ(Turn({1}), "");
+  EXPECT_EQ(Turn({1}), "");
+  now_ += 500;
+  EXPECT_EQ(Turn(), "2430000 2430000");
+  Elect();
+  EXPECT_EQ(RunUntilExpired(1), 3'630'700U);
+}
+
 TEST_F(LessorTest, AfterASlowCommitARenewalBeyondTheSlackGetsWhatIsCertain) {
   for (std::int64_t id = 1; id <= 3; ++id) Grant(id, 3'600'000, 3600);
   time_ = ClusterTime{now_ = 1'200'000};
