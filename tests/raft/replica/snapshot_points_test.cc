@@ -218,9 +218,9 @@ TEST(SnapshotInstall, TheStateFirstTheLogSecondTheAcknowledgementAfterBoth) {
 
 // Letting one go is work, and not the replica's.
 TEST(SnapshotInstall, OneThatTheCoreRejectsIsLeftToTheApplier) {
+  bool dropped = false;
   OneReplica node;
   node.Follow(Term{1}, {CommandEntry(Term{1}, Index{1}), CommandEntry(Term{1}, Index{2})}, Index{2});
-  bool dropped = false;
   node.replica.OnSnapshotReceived(kPeer, Term{1},
                                   std::make_unique<TestSink>(MetaAt(Term{1}, Index{1}), &dropped));
   node.Turn();
@@ -250,10 +250,10 @@ TEST(SnapshotInstall, OfAnEarlierTermIsLeftToTheApplier) {
 }
 
 TEST(SnapshotInstall, OneThatComesAfterAFailureIsLeftToTheApplier) {
+  bool dropped = false;
   OneReplica node;
   node.Follow(Term{1});
   node.replica.OnFatal(absl::DataLossError("fdatasync: input/output error"));
-  bool dropped = false;
   node.replica.OnSnapshotReceived(kPeer, Term{1},
                                   std::make_unique<TestSink>(MetaAt(Term{1}, Index{50}), &dropped));
   EXPECT_THAT(node.apply.discards, SizeIs(1));
