@@ -159,12 +159,12 @@ TEST_F(KeepAlive, ALeaseWithoutCertainTimeDoesNotHoldBackTheOthers) {
   Grant(5, 2);
   Grant(6, 60);
   group_->Hold();
+  // This holds the repetition for lease 5. It is first in its batch, so that it precedes the second release.
+  group_->ReadBarrier([this](const absl::Status& /*status*/) { group_->Hold(); });
   Send(5);
   Send(6);
-  group_->AwaitHeld(2);
+  group_->AwaitHeld(3);
   lease_clock_ms_ = 5000;
-  group_->ReadBarrier(
-      [this](const absl::Status& /*status*/) { group_->Hold(); });  // The repetition for lease 5.
   group_->Release();
   EXPECT_EQ(Next(), "6 55@1");
   group_->AwaitHeld(1);
