@@ -77,8 +77,12 @@ absl::Status CheckProtectingValues(const FlagValues& flags) {
 }
 
 absl::Status CheckNewNames(const FlagValues& flags) {
-  for (const std::string_view flag : {"data-dir", "wal-dir", "name"})
+  for (const std::string_view flag : {"data-dir", "wal-dir"})
     CAIRN_RETURN_IF_ERROR(CheckValue(flag, flags.Text(flag, "")));
+  // As in etcd, a name may hold any bytes between its ends.
+  if (const std::string name = flags.Text("name", "");
+      HasComment(name) || HasAtEdge(name, kQuotes) || HasInvisibleEdge(name))
+    return CheckValue("name", name);
   for (const std::string& output : SplitAtCommas(flags.Text("log-outputs", "")))
     CAIRN_RETURN_IF_ERROR(CheckValue("log-outputs", output));
   for (const std::string_view flag :
