@@ -92,9 +92,11 @@ endfunction()
 # -O2, and -Og up to a third faster again (docs/internals/architecture.md).
 function(cairn_cold level)
   if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_FLAGS_RELEASE MATCHES "-O2" AND NOT CAIRN_PROFILE)
+    # -O2 implies these, and GCC rejects a precompiled header that differs in them.
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-      # -O2 implies these, and GCC rejects a precompiled header that differs in them.
       list(APPEND level -munroll-only-small-loops -mvzeroupper)
+    elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+      list(APPEND level -mearly-ra=all)
     endif()
     set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS "$<$<CONFIG:Release>:${level}>")
   endif()

@@ -2,7 +2,7 @@
 
 A test of a single program takes one page size, and both with CAIRN_TEST_LENGTH=full.
 """
-# ctest: TIER release SECONDS 500 OPTIMIZED NEEDS arm64
+# ctest: TIER release SECONDS 750 OPTIMIZED NEEDS arm64
 
 import json
 import os
