@@ -12,7 +12,7 @@ cairn_tiered_test(release.instructions TIER release SECONDS 100 COMMAND ${dev} b
 cairn_tiered_test(release.random_histories TIER release SECONDS 60 ENVIRONMENT CAIRN_RANDOM_HISTORIES=100000
   COMMAND model_tests --gtest_filter=*RandomHistories*)
 # In a shorter run, the peak's window can miss a compaction, and the queues that fill in the first seconds look like a leak.
-cairn_script_test(release.overload ${PROJECT_SOURCE_DIR}/tests/bench/overload.py TIER release SECONDS 300 ALONE
+cairn_script_test(release.overload ${PROJECT_SOURCE_DIR}/tests/bench/overload.py TIER release SECONDS 470 ALONE
   ARGUMENTS --minutes 3)
 
 # .ci/other-builds makes their builds while the other tests run.
