@@ -33,8 +33,8 @@ void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
     finding.advice =
         "Every member that responds lacks committed entries, so none can be elected: their disks are empty "
         "or older copies. Start a member that has the data. If none is left, see \"Recover from lost "
-        "quorum\" in the runbook, or stop all members and empty all their directories to start an empty "
-        "cluster.";
+        "quorum\" in the runbook. If all are empty and you want an empty cluster, stop them and empty their "
+        "directories again.";
     finding.command = commands.Ctl("endpoint status -w table");
   } else if (running >= quorum) {
     finding.advice =
