@@ -123,6 +123,7 @@ constexpr std::size_t kPasswordFileBytes = 4096;
 std::string PasswordIn(std::string_view text) {
   text = SkipByteOrderMarks(text);
   while (text.ends_with('\n') || text.ends_with('\r')) text.remove_suffix(1);
+  if (text.find_first_of(std::string_view("\r\n\0", 3)) != std::string_view::npos) return "";
   return std::string(text);
 }
 
@@ -131,7 +132,7 @@ absl::StatusOr<std::string> ParseRootPassword(std::string_view text) {
   // Only one line of UTF-8 passes below, and decoding changes no byte of that.
   std::string password = PasswordIn(DecodeText(text).value_or(""));
   if (password.empty() || password.size() > kBcryptBytes || text.size() >= kPasswordFileBytes ||
-      !IsUtf8(password) || password.find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos)
+      !IsUtf8(password))
     return absl::FailedPreconditionError(
         fmt::format("it must hold one line of 1 to {} bytes in UTF-8", kBcryptBytes));
   return password;

@@ -39,7 +39,8 @@ class CheckedPasswords {
   std::unordered_set<std::string> mismatches_ ABSL_GUARDED_BY(mu_);
 };
 
-// A file's text without the byte order mark and the final line ends that editors add.
+// A file's text without the byte order mark and the final line ends that editors add. Empty unless that
+// leaves one line.
 [[nodiscard]] std::string PasswordIn(std::string_view text);
 
 // PasswordIn(), if bcrypt and every client can use the result. An error never contains the text.

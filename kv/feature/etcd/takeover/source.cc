@@ -25,7 +25,7 @@ absl::StatusOr<std::string> ReadPassword(const std::string& path) {
   const absl::StatusOr<std::string> text = ReadSettingsFile(path);
   if (!text.ok()) return Annotate(text.status(), "--follow-etcd-password-file");
   std::string password = auth::PasswordIn(*text);
-  if (password.empty() || password.find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos) {
+  if (password.empty()) {
     return absl::FailedPreconditionError(
         fmt::format("--follow-etcd-password-file {}: it must hold one line in UTF-8", path));
   }
