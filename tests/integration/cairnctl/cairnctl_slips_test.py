@@ -161,12 +161,18 @@ class SlipsTest(EverydayTest):
                            ("del --endpoints 127.0.0.1:2379 127.0.0.1:22379 zone", 128),
                            ("del app/ \u2013prefix", 128), ("get app/ \u2013prefix", 128), ("get config --keys-only true", 128),
                            ("role grant-permission reader read app/ \u2013prefix", 128),
+                           ("watch --timeout 1s app/ \u2013prefix", 128),
+                           ("watch --timeout 1s config --prev-kv true -- true", 128),
+                           ("watch -i <<<'watch app/ \u2013prefix'", 128),
                            (f"undo app/a --to {self.names['FIRST']} --yes true", 128)):
             self.sh(f"cairnctl {line}", code=code)
         self.sh("cairnctl '' endpoint health")
         self.assertEqual(self.state(), self.clean)
         self.assertEqual(self.sh("""cairnctl --limit 1 get app/ --prefix --print-value-only; cairnctl --prefix app/ del
             cairnctl del --endpoints 127.0.0.1:2379 user:1000 user:2000; cairnctl del --debug -- false m"""), "v\n2\n0\n1\n")
+        meant = self.sh("""cairnctl watch config --initial --count 1 --prev-kv -- true
+            CAIRNCTL_WATCH_KEY=config CAIRNCTL_WATCH_RANGE_END=\u2013 cairnctl watch --initial --count 1""")
+        self.assertEqual(meant.count("PUT\nconfig\n"), 2)
 
 
 if __name__ == "__main__":

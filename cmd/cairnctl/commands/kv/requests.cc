@@ -75,6 +75,37 @@ bool LooksLikeEndpoint(std::string_view word) {
          std::ranges::count(host, '.') >= 2;
 }
 
+// `KEY --prev-kv true` would select all keys from KEY to "true", `--endpoints A B KEY` those from B to KEY,
+// and a pasted `KEY –prefix` nearly all from KEY on. The keys are the arguments from `key` up to `end`.
+// `otherwise` tells a user who means such a bound where to put it.
+absl::Status RejectAccidentalBound(const FlagSet& given, std::size_t key, std::size_t end,
+                                   std::string_view otherwise) {
+  if (end != key + 2) return absl::OkStatus();
+  const std::vector<std::string>& arguments = given.parsed().arguments;
+  if (given.parsed().before_dashes == end && BeginsLikeNoKey(arguments[key + 1])) {
+    return BadArguments(fmt::format(
+        "{} would be the end of a range of keys, but begins like a comment or pasted text: retype "
+        "the line, or {}",
+        Quoted(arguments[key + 1]), otherwise));
+  }
+  for (const FlagSet::Flag& flag : given.flags()) {
+    if (!flag.next_argument || *flag.next_argument < key) continue;
+    const std::string& next = arguments[*flag.next_argument];
+    const std::string word = absl::AsciiStrToLower(next);
+    const bool is_on = word == "true" || word == "yes";
+    std::string meant;
+    if (std::holds_alternative<bool*>(flag.target) && (is_on || word == "false" || word == "no"))
+      meant = fmt::format("--{}={}", flag.name, is_on);
+    if (flag.name == "endpoints" && LooksLikeEndpoint(word))
+      meant = "the endpoints with commas and no spaces";
+    if (!meant.empty()) {
+      return BadArguments(fmt::format("{} would be a bound of a range of keys: write {}, or {}", Quoted(next),
+                                      meant, otherwise));
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 KeySpan PrefixSpan(const std::string& key) {
@@ -205,34 +236,14 @@ absl::StatusOr<pb::MemberListRequest> MemberListFlags::Request() const {
   return request;
 }
 
-// `KEY --prev-kv true` would select all keys from KEY to "true", `--endpoints A B KEY` those from B to KEY,
-// and a pasted `KEY –prefix` nearly all from KEY on. A user who means such a bound can put it elsewhere.
 absl::Status RejectAccidentalRange(const FlagSet& given, std::size_t key) {
-  const std::vector<std::string>& arguments = given.parsed().arguments;
-  if (arguments.size() != key + 2) return absl::OkStatus();
-  if (given.parsed().before_dashes == arguments.size() && BeginsLikeNoKey(arguments.back())) {
-    return BadArguments(fmt::format(
-        "{} would be the end of a range of keys, but begins like a comment or pasted text: retype "
-        "the line, or put -- before the keys",
-        Quoted(arguments.back())));
-  }
-  for (const FlagSet::Flag& flag : given.flags()) {
-    if (!flag.next_argument || *flag.next_argument < key) continue;
-    const std::string& next = arguments[*flag.next_argument];
-    const std::string word = absl::AsciiStrToLower(next);
-    const bool is_on = word == "true" || word == "yes";
-    std::string meant;
-    if (std::holds_alternative<bool*>(flag.target) && (is_on || word == "false" || word == "no"))
-      meant = fmt::format("--{}={}", flag.name, is_on);
-    if (flag.name == "endpoints" && LooksLikeEndpoint(word))
-      meant = "the endpoints with commas and no spaces";
-    if (!meant.empty()) {
-      return BadArguments(
-          fmt::format("{} would be a bound of a range of keys: write {}, or put -- before the keys",
-                      Quoted(next), meant));
-    }
-  }
-  return absl::OkStatus();
+  return RejectAccidentalBound(given, key, given.parsed().arguments.size(), "put -- before the keys");
+}
+
+// In `watch`, -- starts the command, so it cannot protect the keys.
+absl::Status RejectAccidentalWatchRange(const FlagSet& given) {
+  return RejectAccidentalBound(given, 0, given.parsed().before_dashes,
+                               "give the keys in CAIRNCTL_WATCH_KEY and CAIRNCTL_WATCH_RANGE_END");
 }
 
 bool ExceedsMemberLimits(const absl::Status& status) {

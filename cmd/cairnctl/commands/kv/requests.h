@@ -78,6 +78,7 @@ KeySpan FromKeySpan(const std::string& key);
 // Rejects a command line whose last two arguments make a range only by a slip. `key` is the index of the
 // first of them.
 absl::Status RejectAccidentalRange(const FlagSet& given, std::size_t key = 0);
+absl::Status RejectAccidentalWatchRange(const FlagSet& given);
 
 // Whether a request was rejected for its size or its number of operations.
 bool ExceedsMemberLimits(const absl::Status& status);

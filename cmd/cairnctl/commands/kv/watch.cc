@@ -97,6 +97,7 @@ class InteractiveWatch {
     flags.AddTo(set);
     const absl::StatusOr<FlagSet::Parsed> parsed = set.Parse({words.begin() + 1, words.end()});
     if (!parsed.ok()) return BadArguments(std::string(MessageOf(parsed.status())));
+    CAIRN_RETURN_IF_ERROR(RejectAccidentalWatchRange(set));
     absl::StatusOr<WatchPlan> plan = MakeWatchPlan(flags, *parsed, environment_);
     if (!plan.ok()) {
       context_.Err(fmt::format("Invalid command {} ({})\n", line, MessageOf(plan.status())));
@@ -171,6 +172,7 @@ absl::Status RunWatch(CommandContext& context, const Arguments& /*arguments*/,
     const ReaderMonitor reader;
     return InteractiveWatch(context, std::move(environment)).Run();
   }
+  CAIRN_RETURN_IF_ERROR(RejectAccidentalWatchRange(context.flags()));
   CAIRN_ASSIGN_OR_RETURN(WatchPlan plan, MakeWatchPlan(flags.request, context.flags().parsed(), environment));
   CAIRN_RETURN_IF_ERROR(context.Prepare({.pretty = flags.pretty}));
   WatchRunner runner(context, std::move(plan), limits);
