@@ -113,8 +113,11 @@ class Inputs:
     @functools.cached_property
     def worn_lock(self) -> bytes:
         """The name of a lock whose past holders are all in the history."""
-        self.server.put_all((b"/worn/%x" % self.rng.getrandbits(63), b"") for _ in range(PAST_HOLDERS))
-        self.rpc.DeleteRange(key=b"/worn/", range_end=b"/worn0")
+        # In parts, since a busy host cannot delete them all within the server's request timeout.
+        holders = sorted(b"/worn/%x" % self.rng.getrandbits(63) for _ in range(PAST_HOLDERS))
+        for first in range(0, PAST_HOLDERS, MANY):
+            self.server.put_all((key, b"") for key in holders[first:first + MANY])
+            self.rpc.DeleteRange(key=holders[first], range_end=b"/worn0")
         return b"/worn"
 
     def free(self, lock: bytes) -> bytes:
