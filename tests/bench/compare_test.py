@@ -1,5 +1,5 @@
-"""Every trial of `./dev bench` on real servers, at a small scale."""
-# ctest: TIER release SECONDS 800 OPTIMIZED NEEDS etcd-3.5
+"""Every trial of `./dev bench` on real servers, at a small scale. It runs alone, since its loads need all cores."""
+# ctest: TIER release SECONDS 800 OPTIMIZED ALONE NEEDS etcd-3.5
 
 import json
 import pathlib

@@ -1,5 +1,8 @@
-"""The gate of docs/reference/disruption.md: no routine event disturbs cairn's clients more than etcd's."""
-# ctest: TIER release SECONDS 600 NEEDS etcd-3.5 go-clients proxies last-release
+"""The gate of docs/reference/disruption.md: no routine event disturbs cairn's clients more than etcd's.
+
+It runs alone, since it compares pauses that are measured one after the other.
+"""
+# ctest: TIER release SECONDS 600 ALONE NEEDS etcd-3.5 go-clients proxies last-release
 
 import os
 import pathlib

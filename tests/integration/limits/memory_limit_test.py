@@ -1,5 +1,8 @@
-"""Members with --memory-limit: under overload, and beside members that have more memory."""
-# ctest: TIER release SECONDS 80
+"""Members with --memory-limit: under overload, and beside members that have more memory.
+
+It runs alone, since a leader that other tests deprive of CPU time transfers its leadership, which would count as an election.
+"""
+# ctest: TIER release SECONDS 80 ALONE
 
 import os
 import pathlib
@@ -20,7 +23,7 @@ from harness.rpc import Rpc
 CAIRND = pathlib.Path(cairnd_from_environment())
 MIB = 1 << 20
 LIMIT = ["--memory-limit", "256MiB"]
-SLOW_ELECTIONS = ["--election-timeout", "3000"]  # Other tests share the machine.
+SLOW_ELECTIONS = ["--election-timeout", "3000"]  # The members and their clients share the machine.
 
 
 def peak_bytes(node):
